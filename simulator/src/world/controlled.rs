@@ -139,6 +139,10 @@ impl ControlledWorld {
             context.now_ns = end_ns.min(context.now_ns + TIME_JUMP_NS_MAX / 2);
             host.step(context);
         }
+        if let Servers::Cluster(cluster) = &mut self.world.servers {
+            // A member that adopted the time in such an old message would undo the skip.
+            (0..self.world.config.nodes).for_each(|member| cluster.network.discard(member, end_ns));
+        }
         context.now_ns = end_ns;
         context.skipped_ns += duration_ns;
     }
