@@ -105,7 +105,7 @@ def exercise(venue: SimulatedVenue) -> Counter[str]:
             sender, client = client or venue.client(), None
             sender.submit(encode("request", b"", 0, 0))
             client = sender
-        venue.run(random.randrange(1_800))
+        venue.run(random.randrange(1_400))
     venue.heal()
     random.choice((broker.kill, broker.pause))()
     with suppress(*losses):

@@ -11,6 +11,7 @@ from seriatim.engine import EventKind, Instrument, NewOrder, Side
 from seriatim.errors import ConfigError, NoAnswer
 from seriatim.simulator import FailoverVenue, SimulatedVenue
 from seriatim.tools.testing import ClusterProcesses
+from tests.waiting import TIMEOUT_S
 
 INSTRUMENTS = count(1)
 QUIET_S = {SimulatedVenue: 0.05, ClusterProcesses: 1.0}
@@ -144,4 +145,4 @@ def test_a_subscription_continues_through_a_failover(venue: FailoverVenue):
     before = client.publish("news", b"before")
     venue.kill_leader()
     after = client.publish("news", b"after")
-    assert [subscription.receive(30).seq for _ in range(2)] == [before, after]
+    assert [subscription.receive(TIMEOUT_S).seq for _ in range(2)] == [before, after]

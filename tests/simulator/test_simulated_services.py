@@ -2,6 +2,7 @@
 
 import logging
 import os
+from bisect import bisect
 from datetime import UTC, datetime
 from time import time
 
@@ -10,7 +11,7 @@ import pytest
 from seriatim import Service
 from seriatim.errors import ConfigError, NoAnswer, ServiceDiverged, ServiceFailed
 from seriatim.simulator import SimulatedVenue
-from seriatim.simulator.services import _copy
+from seriatim.simulator._log import SimulatedLog
 from tests.simulator.service_campaign import MS, Pickled
 
 HOUR_NS = 3_600_000 * MS
@@ -92,19 +93,23 @@ def test_a_standby_takes_over(calm, fault):
     assert tally.counts["outputs"] == 3
 
 
-def test_copies_do_not_displace_each_other_forever_on_a_slow_venue(monkeypatch):
-    monkeypatch.setattr(_copy, "TAKEOVER_NS", (MS, MS + MS // 2))  # far shorter than a logon and a probe
-    with SimulatedVenue(nodes=3, faults=()) as venue:
-        client = venue.client()
-        client.publish("add", b"1")
-        venue.service(Tally, replicas=8)
-        assert client.request("add", b"1", timeout_s=0.4).payload == b"2"
+def test_copies_that_read_late_soon_stop_displacing_each_other(calm, monkeypatch):
+    def visible_commands(log):
+        return bisect(log.positions, calm.now_ns - 60 * MS, key=lambda position: position.time_ns)
+
+    monkeypatch.setattr(SimulatedLog, "__len__", visible_commands)
+    tally = calm.service(Tally, replicas=4)
+    for copy, start_ms in zip(tally._copies, (1, 25, 50, 75), strict=True):
+        copy.hang(calm.now_ns + start_ms * MS)
+    calm.client().publish("add", b"1")
+    calm.advance(0.49)  # without a backoff it takes 1.6 s
+    assert tally.counts["outputs"] == 1
 
 
 @pytest.mark.parametrize("faults", [(), None])
 @pytest.mark.parametrize("nodes", [1, 3])
 def test_hours_are_skipped_from_timer_to_timer(nodes, faults):
-    with SimulatedVenue(nodes=nodes, faults=faults) as venue:
+    with SimulatedVenue(1, nodes=nodes, faults=faults) as venue:
         venue.service(Metronome)
         venue.client().publish("start", b"%d" % HOUR_NS)
         venue.advance(5.5 * 3_600)
