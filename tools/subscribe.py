@@ -90,9 +90,11 @@ def command(
         raise click.UsageError("--recorder cannot be combined with --log, --journal or --cluster.")
     set_up_logs(as_json)
     saved, has_config = PositionFile(position_file), recorder is not None or any(map(is_given, connection))
+    if recorder is not None:
+        connection["recorder"] = recorder
     render = json_line if as_json else terminal_line if sys.stdout.isatty() else lambda it: it.payload + b"\n"
     with (
-        connection_config(**connection, **({} if recorder is None else {"recorder": recorder})) as config,
+        connection_config(**connection) as config,
         subscribe(
             *topics, start=saved.position or start, journal=journal, log=log, config=config if has_config else None
         ) as subscription,

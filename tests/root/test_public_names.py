@@ -9,14 +9,18 @@ import pytest
 
 import seriatim
 from seriatim.client import AsyncClient, Client, Link, administer, administer_async
+from seriatim.client._messages import SequencedMessage
 from seriatim.config import ClientConfig, NodeConfig, RecorderConfig
 from seriatim.dataset.journal import open_journal
 from seriatim.errors import SeriatimError
 from seriatim.recorder import Recorder
 from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.follow import follow, follow_async
+from seriatim.recorder.follow.async_subscription import subscribe_async
+from seriatim.recorder.follow.subscription import subscribe
 from seriatim.sequencer.node import Node
 from seriatim.sequencer.replica import Replica
+from seriatim.services import Service
 from tests.waiting import TIMEOUT_S
 
 PUBLIC = {
@@ -30,12 +34,16 @@ PUBLIC = {
     "Recorder": Recorder,
     "RecorderConfig": RecorderConfig,
     "Replica": Replica,
+    "SequencedMessage": SequencedMessage,
     "SeriatimError": SeriatimError,
+    "Service": Service,
     "administer": administer,
     "administer_async": administer_async,
     "follow": follow,
     "follow_async": follow_async,
     "open_journal": open_journal,
+    "subscribe": subscribe,
+    "subscribe_async": subscribe_async,
 }
 
 
