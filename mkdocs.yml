@@ -54,6 +54,7 @@ nav:
       - guides/encryption.md
       - guides/grpc-fallback.md
       - guides/market-data.md
+      - guides/messages.md
       - guides/recorder.md
       - guides/instruments.md
       - guides/sinks.md

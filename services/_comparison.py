@@ -77,7 +77,7 @@ class OutputComparison:
         later = zip_longest(islice(self.computed, 1, LOOKAHEAD), islice(self.logged, 1, LOOKAHEAD), fillvalue=(b"", 0))
         for (later_new, later_cause), (later_old, _) in later:
             if is_same_command(later_new, later_old):
-                return 0
+                break
             if is_same_command(later_new, old) and later_cause < seq:
                 return 1
             if is_same_command(new, later_old):

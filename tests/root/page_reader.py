@@ -31,7 +31,8 @@ TESTS_TIMEOUT_S = 240
 """Timeout for an example with tests, which may start a cluster."""
 PYTEST = "env", "PYTEST_DISABLE_PLUGIN_AUTOLOAD=1", "PYTEST_ADDOPTS=-p seriatim", sys.executable, "-m", "pytest"
 """Pytest with only the plugin that a reader has. The others are slow to load."""
-SERVERS = {"node", "driver", "recorder", "marketdata", "gateway", "book", "trades"}
+SERVERS = {"node", "driver", "recorder", "marketdata", "gateway", "service", "book", "trades"}
+ONE_SHOT_WORDS = {"--once", "--at", "--since", "--until", "--against", "--help", "key"}
 SILENT_SERVERS = {"book", "trades"}
 """Servers that log no start message."""
 
@@ -174,7 +175,7 @@ class Reader:
             same_command = [index for index, server in enumerate(self.servers) if server.args[1] == words[1]]
             if same_command:  # restart it with the new options
                 self.stop_servers(keep=same_command[0])
-            if words[1] in SERVERS and not {"--once", "--at", "--since", "--until", "--help", "key"} & set(words):
+            if words[1] in SERVERS and not ONE_SHOT_WORDS & set(words):
                 self._start_server(words)
                 return
         if words[0] == "curl":

@@ -6,6 +6,7 @@ from seriatim.recorder.follow import LogPosition
 from seriatim.recorder.follow.subscription import follow_bus
 from seriatim.schemas import Publish
 from tests.dataset.scripted_day import OPEN_NS, Script
+from tests.waiting import TIMEOUT_S
 
 
 class ScriptedLog(Script):
@@ -29,7 +30,7 @@ class ScriptedLog(Script):
     def batches(self, folder, size=1000):
         """Write the journal, and return its events in batches of this size, each with its position."""
         with follow_bus(1, journal=self.write(folder / "journal", self.seq)) as follower:
-            events = follower.wait(10)
+            events = follower.wait(TIMEOUT_S)
         parts = [events.where(slice(start, start + size)) for start in range(0, len(events), size)]
         ends = [part.rows[["seq", "time_ns", "index"]][-1].tolist() for part in parts]
         return [(part, LogPosition("", seq, 1, *rest)) for part, (seq, *rest) in zip(parts, ends, strict=True)]
