@@ -11,6 +11,7 @@ __all__ = [
     "Session",
     "encode_order",
     "load_link",
+    "load_messages",
     "load_session",
     "message_rejected",
 ]
