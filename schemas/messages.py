@@ -372,7 +372,8 @@ class RejectReason(IntEnum):
     BOOK_FULL = 14  # the venue has reached its limit of live orders
     SKIPPED = 15  # an operator skipped the command because its execution failed
     INVALID_CL_ORD_ID = 16  # the client order id must be at least 1
-    NOT_ALLOWED = 17  # the user lacks the required role: trade for orders, administer for operator commands
+    # the user lacks the required role: trade for orders, administer for operator commands, publish for messages
+    NOT_ALLOWED = 17
     INVALID_STOP_PRICE = 18  # the stop price is missing or out of range, or the order is not a stop order
     # the display quantity is out of range or below 1/1000 of the order quantity, or the order cannot rest
     INVALID_DISPLAY_QUANTITY = 19

@@ -21,7 +21,7 @@ REJECT_TEXTS = {
     RejectReason.BOOK_FULL: "the venue has reached its limit of live orders",
     RejectReason.SKIPPED: "an operator skipped the command because its execution failed",
     RejectReason.INVALID_CL_ORD_ID: "the client order id must be at least 1",
-    RejectReason.NOT_ALLOWED: "the user lacks the required role: trade for orders, administer for operator commands",
+    RejectReason.NOT_ALLOWED: "the user lacks the required role: trade for orders, administer for operator commands, publish for messages",
     RejectReason.INVALID_STOP_PRICE: "the stop price is missing or out of range, or the order is not a stop order",
     RejectReason.INVALID_DISPLAY_QUANTITY: "the display quantity is out of range or below 1/1000 of the order quantity, or the order cannot rest",
     RejectReason.INVALID_MINIMUM_QUANTITY: "the minimum quantity is out of range, or is not allowed, as on stop and fill-or-kill orders",

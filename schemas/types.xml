@@ -167,7 +167,7 @@
         <validValue name="BookFull" description="the venue has reached its limit of live orders">14</validValue>
         <validValue name="Skipped" description="an operator skipped the command because its execution failed">15</validValue>
         <validValue name="InvalidClOrdId" description="the client order id must be at least 1">16</validValue>
-        <validValue name="NotAllowed" description="the user lacks the required role: trade for orders, administer for operator commands">17</validValue>
+        <validValue name="NotAllowed" description="the user lacks the required role: trade for orders, administer for operator commands, publish for messages">17</validValue>
         <validValue name="InvalidStopPrice" description="the stop price is missing or out of range, or the order is not a stop order">18</validValue>
         <validValue name="InvalidDisplayQuantity" description="the display quantity is out of range or below 1/1000 of the order quantity, or the order cannot rest">19</validValue>
         <validValue name="InvalidMinimumQuantity" description="the minimum quantity is out of range, or is not allowed, as on stop and fill-or-kill orders">20</validValue>

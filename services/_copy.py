@@ -106,7 +106,7 @@ class ServiceCopy:
         store = self.settings.store
         machine = new_machine(self.settings.service_class, store.service)
         store.restored, snapshot = next(store.load(machine.service.snapshot_version), (None, None))
-        log.info("service starts", service=machine.name, snapshot=str(store.restored or "none"))
+        log.info("service started", service=machine.name, snapshot=str(store.restored or "none"))
         if snapshot is None:
             return machine, machine.seq + 1
         machine.restore(snapshot)

@@ -22,7 +22,7 @@ pub fn reject_text(reason: RejectReason) -> &'static str {
         RejectReason::BookFull => "the venue has reached its limit of live orders",
         RejectReason::Skipped => "an operator skipped the command because its execution failed",
         RejectReason::InvalidClOrdId => "the client order id must be at least 1",
-        RejectReason::NotAllowed => "the user lacks the required role: trade for orders, administer for operator commands",
+        RejectReason::NotAllowed => "the user lacks the required role: trade for orders, administer for operator commands, publish for messages",
         RejectReason::InvalidStopPrice => "the stop price is missing or out of range, or the order is not a stop order",
         RejectReason::InvalidDisplayQuantity => "the display quantity is out of range or below 1/1000 of the order quantity, or the order cannot rest",
         RejectReason::InvalidMinimumQuantity => "the minimum quantity is out of range, or is not allowed, as on stop and fill-or-kill orders",
