@@ -30,7 +30,7 @@ def test_the_loss_limit_stops_the_loser_once_and_ignores_a_busted_trade(simulate
     assert json.loads(breaches.receive(TIMEOUT_S).payload) == {"session": loser.session, "loss": 10_101}
     with pytest.raises(CommandRejected) as rejected:
         administer(loser, NewOrder(5, 1, Side.BUY, 1, 1))
-    assert rejected.value.reason == RejectReason.KILL_SWITCH
+    assert rejected.value.reason == RejectReason.KILLED
     administer(winner, NewOrder(5, 1, Side.SELL, 1, 800))
     administer(simulated_venue.client(), NewOrder(1, 1, Side.BUY, 1, 800))
     simulated_venue.check()
