@@ -75,8 +75,8 @@ class RunningVenue:
 
     def update_consumers(self) -> None:
         """Stop and start sinks and services to match the venue file, without waiting until they serve."""
-        wanted = [(f"sink {name}", ("sink", *arguments)) for name, arguments in self.venue.sinks.items()]
-        wanted += plan_copies(self.venue, self.supervised, self.files.paths.get("key"))
+        sinks = [(f"sink {name}", ("sink", *arguments)) for name, arguments in self.venue.sinks.items()]
+        wanted = [*sinks, *plan_copies(self.venue, self.supervised, self.files.paths.get("key"))]
         for consumer in self._consumers.keys() - wanted:
             self.components.remove(component := self._consumers.pop(consumer))
             stop_component(component)
