@@ -9,11 +9,12 @@ from typing import Self
 import numpy as np
 
 from seriatim._core import client as core
+from seriatim.client._async_publishing import publish_all_async
 from seriatim.client._commands import AnyCommand, check_rows
 from seriatim.client._messages import Payload, SequencedMessage
 from seriatim.client._origin import KEY_LIFE_S
 from seriatim.client._outcome import Outcome
-from seriatim.client._publishing import acknowledged_seq, check_payloads, encode_message, open_batch, publish_all_async
+from seriatim.client._publishing import acknowledged_seq, check_payloads, encode_message, open_batch
 from seriatim.client._session import (
     EVENTS_MAX,
     NO_EVENTS,

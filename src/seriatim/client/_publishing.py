@@ -1,8 +1,7 @@
-"""Encodes a message and reads its ack, and drives a native batch for the blocking and the asyncio client."""
+"""Encodes a message and reads its ack, and drives a native batch of messages."""
 
-import asyncio
 import time
-from collections.abc import AsyncIterable, Generator, Iterable
+from collections.abc import Generator, Iterable
 from contextlib import contextmanager, suppress
 from types import UnionType
 
@@ -10,16 +9,12 @@ from seriatim._core import bus
 from seriatim._core import client as core
 from seriatim.client._messages import Payload, payload_bytes
 from seriatim.client._origin import command_key, life_ns
-from seriatim.client._waiters import Lane, Waiters
 from seriatim.engine import EventArray, EventKind
 from seriatim.errors import Disconnected, NoAnswer, PublishIncomplete, SeriatimError
 from seriatim.schemas import OutcomeKind
 
 INTERRUPT_GRACE_S = 1.0
 """Time for which an interrupted batch still reads acks, so that its counts are exact unless the node is away."""
-MESSAGES_PER_TURN = 1_024
-"""Number of messages after which a batch yields to the event loop."""
-ALL_RESPONSES, BATCH_CAPACITY = Lane("all responses"), Lane("batch capacity")
 
 
 def encode_message(topic: str, payload: Payload) -> bytes:
@@ -80,30 +75,3 @@ def publish_all(batch: core.Batch, payloads: Iterable[Payload]) -> int:
                 time.sleep(0.0001)
         raise
     return batch.last_seq()
-
-
-async def publish_all_async(
-    batch: core.Batch, payloads: Iterable[Payload] | AsyncIterable[Payload], waiters: Waiters
-) -> int:
-    """Like `publish_all`. A cancellation does not wait for acks."""
-    push, count = batch.push, 0
-    try:
-        async for payload in payloads if isinstance(payloads, AsyncIterable) else _as_async(payloads):
-            while request := push(payload):
-                await waiters.wait(request, BATCH_CAPACITY)
-            count += 1
-            if count % MESSAGES_PER_TURN == 0:
-                await asyncio.sleep(0)
-        await waiters.wait(batch.all_responses(), ALL_RESPONSES)
-    except (NoAnswer, Disconnected):
-        raise
-    except Exception:
-        with suppress(SeriatimError):
-            await waiters.wait(batch.all_responses(), ALL_RESPONSES)
-        raise
-    return batch.last_seq()
-
-
-async def _as_async(payloads: Iterable[Payload]) -> AsyncIterable[Payload]:
-    for payload in payloads:
-        yield payload
