@@ -57,7 +57,7 @@ from seriatim.venue.runtime.signals import stop_signals
 @user_options("followers")
 @server_tls_options
 @beyond_loopback_option
-@option("--follower-mib-per-s", type=Integer(1), default=256, help="Rate limit per follower, in MiB/s.")
+@option("--follower-mib-per-s", type=Integer(1), default=64, help="Rate limit per follower, in MiB/s.")
 @option("--segment-mib", type=Integer(1, 65_536), default=256, help="Event log segment size, in MiB.")
 @option(
     "--snapshot-every",

@@ -378,7 +378,7 @@ class RecorderConfig:
     retiring_key: bytes = field(default=b"", repr=False)
     users: tuple[User, ...] = ()
     listen_beyond_loopback: bool = False
-    follower_bytes_per_s: Annotated[int, Range(1 << 20)] = 256 << 20
+    follower_bytes_per_s: Annotated[int, Range(1 << 20)] = 64 << 20
     followers_max: Annotated[int, Range(1, hint="an empty `serve` disables the service")] = 64
     segment_bytes: int = 256 << 20
     snapshot_every: Annotated[int, Range(0, hint="0 for no snapshots")] = 250_000

@@ -19,6 +19,7 @@ from seriatim.gateways.http.keys import ApiKey
 from seriatim.gateways.settings import Tls
 from seriatim.marketdata.settings import PublisherConfig
 from seriatim.schemas import Roles
+from seriatim.tools import recorder
 
 KEY = f'[key.desk]\nhash = "{"0" * 64}"\n'
 CONFIGS = [
@@ -123,3 +124,8 @@ def test_an_invalid_setting_is_rejected_with_its_file_and_name(tmp_path: Path, k
     with pytest.raises(ConfigError, match=re.escape(message)) as error:
         read(tmp_path, kind, text)
     assert f"{kind}.toml" in str(error.value)
+
+
+def test_a_recorder_that_sets_no_rate_limit_keeps_that_of_earlier_releases():
+    (mib_per_s,) = (each.default for each in recorder.command.params if each.name == "follower_mib_per_s")
+    assert RecorderConfig(journal=Path("journal"), log=Path("log")).follower_bytes_per_s == mib_per_s << 20 == 64 << 20
