@@ -1,5 +1,6 @@
 """Runs a service against a journal, and lists where its outputs differ from the logged ones."""
 
+import time
 from collections import deque
 from collections.abc import Iterator
 from itertools import islice, zip_longest
@@ -7,33 +8,48 @@ from pathlib import Path
 
 from seriatim.config import ClientConfig
 from seriatim.recorder.event_log import Events
+from seriatim.recorder.follow.bus import BusFollower
 from seriatim.recorder.follow.subscription import follow_bus
 from seriatim.services._machine import ServiceMachine
 from seriatim.services._outputs import Outputs, describe, is_same_command
 
 LOOKAHEAD = 64
 """After a difference, this many outputs are searched for one that is equal again."""
-WAIT_S = 1.0
+WAIT_S = 0.1
+IN_FLIGHT_S = 2.0
+"""Time that a running service gets to send its outputs for the journal's last inputs. It covers a takeover."""
 
 
 def compare_outputs(machine: ServiceMachine, journal: Path, key: bytes) -> Iterator[str]:
     """Yield one line for each difference, up to the journal's current end. The inputs are the logged ones, so they
     include the effects of the old outputs. Raises ServiceFailed, and the errors of `follow`.
     """
-    comparison, logged_count = OutputComparison(), machine.outputs.logged
+    comparison = OutputComparison()
     comparison.add(machine.outputs.pending(), Outputs([], []))
     from_seq = machine.service.from_seq if machine.position is None else 1
     with follow_bus(from_seq, after=machine.position, journal=journal, config=ClientConfig(key=key)) as follower:
         end_seq = follower.end_seq
         while follower.next_seq <= end_seq:
-            if isinstance(batch := follower.wait(WAIT_S), Events) and follower.position is not None:
-                computed, (logged, _) = machine.execute(batch, follower.position), machine.logged_in(batch)
-                comparison.add(computed, logged)
-                logged_count += len(logged.commands)
-                yield from comparison.differences(LOOKAHEAD)
-    if comparison.computed and not logged_count:
+            _read_batch(follower, machine, comparison)
+            yield from comparison.differences(LOOKAHEAD)
+        later_count, deadline = 0, time.monotonic() + IN_FLIGHT_S
+        while len(comparison.computed) - later_count > len(comparison.logged) and time.monotonic() < deadline:
+            later_count += _read_batch(follower, machine, comparison)
+    if comparison.computed and not (comparison.has_logged or machine.outputs.logged):
         yield f"the journal has no output of service {machine.name}: if it has run, check its name and its user"
+    yield from comparison.differences(1)
+    for _ in range(min(later_count, len(comparison.computed))):
+        comparison.computed.pop()  # these may be in flight now
     yield from comparison.differences(0)
+
+
+def _read_batch(follower: BusFollower, machine: ServiceMachine, comparison: "OutputComparison") -> int:
+    """Add the outputs of the next batch, if one arrives, and return the number of computed ones."""
+    if not isinstance(batch := follower.wait(WAIT_S), Events) or follower.position is None:
+        return 0
+    computed, (logged, _) = machine.execute(batch, follower.position), machine.logged_in(batch)
+    comparison.add(computed, logged)
+    return len(computed.commands)
 
 
 class OutputComparison:
@@ -42,11 +58,13 @@ class OutputComparison:
     def __init__(self) -> None:
         self.computed: deque[tuple[bytes, int]] = deque()
         self.logged: deque[tuple[bytes, int]] = deque()
+        self.has_logged = False
 
     def add(self, computed: Outputs, logged: Outputs) -> None:
         """Append to both streams."""
         self.computed += zip(*computed, strict=True)
         self.logged += zip(*logged, strict=True)
+        self.has_logged = self.has_logged or bool(logged.commands)
 
     def differences(self, reserve: int) -> Iterator[str]:
         """Compare outputs while both streams have at least `reserve`."""

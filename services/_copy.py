@@ -138,6 +138,8 @@ class ServiceCopy:
     def _serve(self, runner: Runner, follower: BusFollower, snapshotter: Snapshotter) -> None:
         while not self._stopped.is_set():
             wait_s = min(runner.turn() / 1e9, IDLE_S)
+            if runner.phase is Phase.CLAIMING:
+                runner.machine.check_user()
             if self._unchecked_log is not None and runner.sync_probe is not None:
                 _check_same_venue(self._unchecked_log, runner.sync_probe)
                 self._unchecked_log = None

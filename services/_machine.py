@@ -55,6 +55,8 @@ class ServiceMachine:
         """The last event that was applied."""
         self.outputs = OutputQueue(name, 0, Outputs([], []))
         self._context = Context(Timers(), 0)
+        self._other_user = ""
+        """Another user who has run a service of this name before this one's first command."""
         try:
             self._selection = bus.Selection(self._topics, 0)
         except (TypeError, ValueError) as error:
@@ -79,7 +81,7 @@ class ServiceMachine:
         """Run the callbacks for the next batch, and return their outputs without queueing them."""
         context = self._context
         if not context.session and batch.commands:
-            self._set_session(bus.find_session(batch.attribution, self._user, self.session_name))
+            self._find_session(batch.attribution)
         items = select_items(batch, self._selection, events=self._has_events)
         context.outputs, context.causes = [], []
         ACTIVE.context = context
@@ -116,6 +118,22 @@ class ServiceMachine:
         while context.timers.next_ns <= now_ns:
             timer = context.cause = context.timers.pop()
             self.service.on_timer(timer.name)
+
+    def _find_session(self, attribution: bytes) -> None:
+        for user, session in bus.find_sessions(attribution, self.session_name):
+            if user == self._user:
+                self._set_session(session)
+                return
+            self._other_user = user
+
+    def check_user(self) -> None:
+        """Raise ConfigError if this service is new, and would repeat the outputs that it has sent as another user."""
+        if self._other_user and not self._context.session and self.outputs:
+            raise ConfigError(
+                f"service {self.name} has run as {self._other_user}. As {self._user} it is a new service, and would "
+                f"act on the old inputs again. Run it as {self._other_user}. Or give it an unused name, and set its "
+                f"from_seq to {self.seq + 1} to skip them"
+            )
 
     def _set_session(self, session: int) -> None:
         if session:

@@ -52,18 +52,22 @@ class SnapshotStore:
         while paths := [file.path for file in self._files() if file.path not in seen]:  # other copies change the list
             seen.add(path := paths[-1 if newest_first else 0])
             try:
-                service, snapshot = decode_snapshot(path.read_bytes())
+                snapshot = self.read(path, version)
             except FileNotFoundError:
                 continue
             except (OSError, SnapshotRefused) as error:
                 self.skip(path, str(error))
-                continue
-            if service != self.service:
-                self.skip(path, f"it belongs to the service {service.name} of {service.user or 'the operator'}")
-            elif snapshot.version != version:
-                self.skip(path, f"it has snapshot_version {snapshot.version}, and the service has {version}")
             else:
                 yield path, snapshot
+
+    def read(self, path: Path, version: int) -> ServiceSnapshot:
+        """Read one file. Raises OSError, and SnapshotRefused unless it is of this service and `snapshot_version`."""
+        service, snapshot = decode_snapshot(path.read_bytes())
+        if service != self.service:
+            raise SnapshotRefused(f"it belongs to the service {service.name} of {service.user or 'the operator'}")
+        if snapshot.version != version:
+            raise SnapshotRefused(f"it has snapshot_version {snapshot.version}, and the service has {version}")
+        return snapshot
 
     def skip(self, path: Path, reason: str) -> None:
         """Warn of a file, and from now on neither load, count nor remove it."""

@@ -13,12 +13,12 @@ from typing import Any
 import click
 
 from seriatim.auth.keys import read_key
-from seriatim.errors import ConfigError, FollowRefused, LogRewound, PositionGone, ServiceFailed
+from seriatim.errors import ConfigError, FollowRefused, LogRewound, PositionGone, ServiceFailed, SnapshotRefused
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.services._comparison import compare_outputs
 from seriatim.services._copy import CopySettings, missing_history, position_problem
 from seriatim.services._loading import load_class, new_machine
-from seriatim.services._machine import check_name
+from seriatim.services._machine import ServiceMachine, check_name
 from seriatim.services._process import run_copy
 from seriatim.services._service import Service
 from seriatim.services._snapshot_format import ServiceId
@@ -75,6 +75,11 @@ class _ServiceName(click.ParamType):
     metavar="JOURNAL",
     help="Only list where the outputs differ from those in this journal, and exit with 1 if any does.",
 )
+@option(
+    "--from-snapshot",
+    type=NonEmptyPath(exists=True, dir_okay=False),
+    help="With --against: restore this snapshot, and compare only the later outputs.",
+)
 @connection_options
 @service()
 def command(
@@ -85,6 +90,7 @@ def command(
     interval_s: float,
     log: Path | None,
     against: Path | None,
+    from_snapshot: Path | None,
     parent_exited: Callable[[], bool],
     **connection: Any,
 ) -> None:
@@ -103,6 +109,8 @@ def command(
     given = click.get_current_context().params
     if against and (unused := [each for each in command.params if each.name in LIVE_OPTIONS and is_given(each.name)]):
         raise click.UsageError(f"--against reads only the journal; omit {unused[0].opts[0]}.")
+    if from_snapshot and (not against or is_given("snapshots")):
+        raise click.UsageError("--from-snapshot needs --against, and replaces --snapshots.")
     if given["with_parent"] and not against:  # a supervisor reads only the log, so the service's prints would block
         os.dup2(sys.stderr.fileno(), sys.stdout.fileno())
         sys.stdout = sys.stderr
@@ -111,7 +119,11 @@ def command(
         store = SnapshotStore(snapshots, ServiceId(name or service_class.__name__, connection["user"]))
         if against is not None:
             with redirect_stdout(sys.stderr):
-                differences = _compare(service_class, store, against, read_key(connection["key_file"]))
+                key = read_key(connection["key_file"])
+                if from_snapshot is None:
+                    differences = _compare(service_class, store, against, key)
+                else:
+                    differences = _compare_from(from_snapshot, service_class, store, against, key)
             _print_differences(*differences, as_json=given["as_json"])
             return
         with connection_config(**connection) as config, stop_signals() as stopped:
@@ -144,7 +156,7 @@ def _compare(service_class: type[Service], store: SnapshotStore, journal: Path, 
             machine = new_machine(service_class, store.service)
             machine.restore(snapshot)
         try:
-            return machine.seq + 1, list(islice(compare_outputs(machine, journal, key), DIFFERENCES_SHOWN + 1))
+            return _first_differences(machine, journal, key)
         except (FollowRefused, LogRewound, PositionGone) as error:
             if path is not None:
                 store.skip(path, position_problem(error))
@@ -153,6 +165,27 @@ def _compare(service_class: type[Service], store: SnapshotStore, journal: Path, 
             else:
                 raise
     raise missing_history(machine, store, first_seq)
+
+
+def _compare_from(
+    path: Path, service_class: type[Service], store: SnapshotStore, journal: Path, key: bytes
+) -> tuple[int, list[str]]:
+    """Like `_compare`, but from this snapshot file. Raises ConfigError if it does not fit."""
+    machine = new_machine(service_class, store.service)
+    try:
+        machine.restore(store.read(path, machine.service.snapshot_version))
+        if machine.seq <= journal_end(journal):
+            return _first_differences(machine, journal, key)
+        reason = "it is newer than the journal"
+    except SnapshotRefused as error:
+        reason = str(error)
+    except (FollowRefused, LogRewound, PositionGone) as error:
+        reason = position_problem(error)
+    raise ConfigError(f"cannot start from {path}: {reason}")
+
+
+def _first_differences(machine: ServiceMachine, journal: Path, key: bytes) -> tuple[int, list[str]]:
+    return machine.seq + 1, list(islice(compare_outputs(machine, journal, key), DIFFERENCES_SHOWN + 1))
 
 
 def _print_differences(from_seq: int, differences: list[str], *, as_json: bool) -> None:

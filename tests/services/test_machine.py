@@ -164,8 +164,22 @@ def test_an_invalid_service_is_refused(name, value):
         ServiceMachine(type("Invalid", (Echo,), {name: value})(), "s")
 
 
+def test_a_service_that_has_run_is_not_stopped_by_another_users_of_the_same_name(tmp_path):
+    log = ScriptedLog()
+    log.publish("in", b"1")
+    log.publish("other", session=log.log_on("alice", "service:s"))
+    known, new = ServiceMachine(Echo(), "s", "alice"), ServiceMachine(Echo(), "s", "bob")
+    for batch in log.batches(tmp_path):
+        known.apply(*batch)
+        new.apply(*batch)
+    known.check_user()
+    with pytest.raises(ConfigError, match="has run as"):
+        new.check_user()
+
+
 @pytest.mark.parametrize("lag", [1, 10, 200])
-def test_each_changed_added_or_dropped_output_of_a_new_version_is_one_difference(lag, tmp_path):
+def test_each_changed_added_or_dropped_output_of_a_new_version_is_one_difference(lag, tmp_path, monkeypatch):
+    monkeypatch.setattr("seriatim.services._comparison.IN_FLIGHT_S", 0.01)
     log, inputs, outputs = ScriptedLog(), [], []
     for start in range(0, 200, lag):
         inputs += [log.publish("in", b"%d" % number) for number in range(start, start + lag)]

@@ -9,17 +9,20 @@ from pathlib import Path
 
 import pytest
 
-from seriatim import Client, ClientConfig, subscribe
+from seriatim import Client, ClientConfig, SequencedMessage, subscribe
 from seriatim.errors import NodeFailed
 from seriatim.journal.storage.bounds import journal_start
 from seriatim.metrics.counters import counts
 from seriatim.recorder.event_log.layout import segments
+from seriatim.services._comparison import compare_outputs
+from seriatim.services._machine import ServiceMachine
 from seriatim.venue.supervisor.node import SupervisedNode
 from seriatim.venue.supervisor.services import SMALL_LOG
 from seriatim.venue.supervisor.venue import Stage, SupervisedVenue
 from tests.command_line import output_of, run_process
 from tests.idling import idling
 from tests.services.copies import HOSTED, Copy, counters
+from tests.services.hosted import Tally
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = pytest.mark.system
@@ -133,6 +136,30 @@ def test_a_wrong_version_is_found_and_leaves_the_snapshots_alone(venue: Supervis
         Copy(venue, "Doubled", "--name=Tally", "--snapshot-interval=0.1").start()
     assert snapshots(venue) == files
     assert tally(venue) == 102
+
+
+def test_a_version_that_changed_its_outputs_is_compared_from_a_snapshot(venue: SupervisedVenue):
+    copy = started(venue)
+    assert (tally(venue), copy.exit_code()) == (1, 0)
+    options = "--against", venue.journal, "--from-snapshot", *snapshots(venue)
+    Copy(venue, "Doubled", "--name=Tally").start()
+    assert tally(venue) == 3
+    assert "none" in run_process("service", f"{HOSTED}:Doubled", "--name=Tally", *options).stdout
+    assert "b'2' instead of" in run_process("service", f"{HOSTED}:Tally", *options).stdout
+    assert "belongs to the service Tally" in run_process("service", f"{HOSTED}:Doubled", *options).stderr
+
+
+def test_outputs_in_flight_are_no_differences(venue: SupervisedVenue):
+    class Releasing(Tally):
+        def on_message(self, message: SequencedMessage) -> None:
+            copy.hang_file.unlink()
+            super().on_message(message)
+
+    copy = started(venue)
+    copy.hang_file.touch()
+    with subscribe("in", start=publish(venue), journal=venue.journal) as inputs:
+        inputs.receive(TIMEOUT_S)
+    assert list(compare_outputs(ServiceMachine(Releasing(), "Tally"), venue.journal, b"")) == []
 
 
 def test_a_failing_disk_does_not_stop_the_service(venue: SupervisedVenue):

@@ -18,6 +18,7 @@ from seriatim.tools.options.venue_file import command_named
 from seriatim.venue.file import read_venue_file
 from seriatim.venue.supervisor.driver import fresh_aeron_dir
 from tests.cluster.hosts import Hosts
+from tests.command_line import run_process
 from tests.deploy.test_alert_rules import ALERTS
 from tests.services.copies import HOSTED, counters
 from tests.tools.test_up import free_ports, up
@@ -83,6 +84,19 @@ def test_a_plain_bus_runs_services_and_restarts_a_failing_one_ever_more_slowly(t
         wait_for(lambda: supervisor("failed") == 0 and len(counters(aeron_dir, "seq")) == 2)
         assert tally(config) == ("alice", 2)
     assert list(tmp_path.glob("service-snapshots/tally/*.snapshot"))
+
+
+@pytest.mark.system
+def test_a_copy_with_the_wrong_user_repeats_no_output(tmp_path: Path):
+    write_venue(tmp_path, TALLY + AS_ALICE)
+    with up(tmp_path, Path(aeron_dir := fresh_aeron_dir()), free_ports(4)):
+        config = ClientConfig(aeron_dir=aeron_dir, key_file=(key := tmp_path / "operator.key"), timeout_s=TIMEOUT_S)
+        options = "--name=tally", f"--aeron-dir={aeron_dir}", f"--key-file={key}", f"--snapshots={tmp_path / 'other'}"
+        for count in (1, 2):
+            assert tally(config) == ("alice", count)
+            assert "has run as alice" in run_process("service", f"{HOSTED}:Tally", *options).stderr
+        with subscribe("out", config=config) as outputs:
+            assert [outputs.receive(TIMEOUT_S).user for _ in range(2)] == ["alice", "alice"]
 
 
 @pytest.mark.system

@@ -110,9 +110,10 @@ pub mod bus {
     }
 
     #[pyfunction]
-    fn find_session(attribution: &[u8], user: &str, name: &str) -> PyResult<u32> {
+    fn find_sessions(attribution: &[u8], name: &str) -> PyResult<Vec<(String, u32)>> {
         let owners = session_owners(attribution).ok_or_else(missing_sender)?;
-        Ok(owners.into_iter().find_map(|(session, owner)| (owner == (user, name)).then_some(session)).unwrap_or(0))
+        let named = owners.into_iter().filter(|(_, (_, session_name))| *session_name == name);
+        Ok(named.map(|(session, (user, _))| (user.to_owned(), session)).collect())
     }
 
     #[pyfunction]

@@ -10,7 +10,7 @@ __all__ = [
     "Selection",
     "encode",
     "excerpt",
-    "find_session",
+    "find_sessions",
     "logged_outputs",
     "number_outputs",
 ]
@@ -34,8 +34,8 @@ def encode(topic: str, payload: bytes, reply_to: int, recipient: int) -> bytes:
 def excerpt(selection: Selection | None, rows: NDArray[Any], commands: bytes, attribution: bytes) -> list[bytes]:
     """The rows, commands and attribution of the selected messages. Without a selection, only the bus commands."""
 
-def find_session(attribution: bytes, user: str, name: str) -> int:
-    """The id of the user's session of this name; 0 if the attribution lacks it."""
+def find_sessions(attribution: bytes, name: str) -> list[tuple[str, int]]:
+    """The user and id of each session of this name in the attribution, by ascending id."""
 
 def number_outputs(outputs: list[bytes], first_number: int) -> list[bytes]:
     """Give each command an `Origin` whose `next_in` is its output number plus 1."""
