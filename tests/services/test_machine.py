@@ -3,7 +3,7 @@
 import math
 
 import pytest
-from hypothesis import given
+from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from seriatim import Service
@@ -69,6 +69,7 @@ def test_timers_fire_in_log_time_wherever_batches_and_snapshots_fall(size, tmp_p
 
 
 @given(st.lists(st.tuples(st.sampled_from("abcd"), st.integers(-2, 9))))
+@settings(suppress_health_check=[HealthCheck.too_slow])
 def test_timers_match_a_dictionary(steps):
     timers, model = Timers(), {}
     for seq, (name, time_ns) in enumerate(steps):
