@@ -212,7 +212,7 @@ def _wire_type(type_spec: SimpleSpec | ChoicesSpec | CompositeSpec) -> str:
             return f"Nested({name})"
         case ChoicesSpec(name=name, primitive=primitive, is_set=is_set):
             return f"{'Flags' if is_set else 'Enumeration'}({name}, {primitive.upper()})"
-        case SimpleSpec(primitive="char", length=length, encoding=encoding) if length > 1:
+        case SimpleSpec(primitive="char", length=length, encoding=encoding) if length > 1 or encoding != "ascii":
             return f'Text({length}, "{encoding}")'
         case SimpleSpec(primitive="uint8", length=length) if length > 1:
             return f"Bytes({length})"

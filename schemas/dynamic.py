@@ -87,7 +87,7 @@ class _Loader:
         primitive = PRIMITIVES[type_spec.primitive]
         if isinstance(type_spec, ChoicesSpec):
             return (Flags if type_spec.is_set else Enumeration)(self.classes[type_spec.name], primitive)
-        if type_spec.length == 1:
+        if type_spec.length == 1 and (primitive is not CHAR or type_spec.encoding == "ascii"):
             return primitive
         if primitive is CHAR:
             return Text(type_spec.length, type_spec.encoding)

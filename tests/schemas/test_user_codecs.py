@@ -93,6 +93,14 @@ def test_big_endian_schemas_and_nullable_enums(tmp_path: Path):
     assert bytes(codecs.Quote(price=258)) == bytes.fromhex("0005 0001 0009 0000 00000102 07")
 
 
+def test_a_single_character_has_its_declared_encoding(tmp_path: Path):
+    types = '<type name="T" primitiveType="char" characterEncoding="ISO-8859-1" presence="optional"/>'
+    codecs = codecs_of(write_schema(tmp_path, OF_T, types))
+    for text, byte in ("é", b"\xe9"), (None, b"\0"):
+        payload = bytes(codecs.Quote(a=text))
+        assert (payload[8:], codecs.decode(payload).a) == (byte, text)
+
+
 def test_names_and_texts_cannot_break_the_module(tmp_path: Path):
     kinds = "SCHEMA", "TEMPLATES", "Field", "None", "Quote", "Legs", "IntEnum"
     names = "class", "decimal", "_buffer", "encode", "self", "int", "decode"
