@@ -1,6 +1,8 @@
 """A requester gets its replies from a recorder, which shows it nothing else."""
 
 import asyncio
+import signal
+import threading
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
@@ -59,6 +61,22 @@ def test_tasks_get_their_replies_and_closing_ends_a_wait(alice: ClientConfig):
             await unanswered
 
     asyncio.run(main())
+
+
+def test_a_signal_handlers_timeout_is_not_taken_for_the_requests(alice: ClientConfig):
+    def interrupt(*_: object) -> None:
+        raise TimeoutError("the caller's own")
+
+    previous = signal.signal(signal.SIGUSR1, interrupt)
+    timer = threading.Timer(0.2, signal.pthread_kill, (threading.get_ident(), signal.SIGUSR1))
+    try:
+        with Client(alice) as client:
+            timer.start()
+            with pytest.raises(TimeoutError, match="the caller's own"):
+                client.request("nobody", b"")
+    finally:
+        timer.cancel()
+        signal.signal(signal.SIGUSR1, previous)
 
 
 def test_a_keyed_retry_finds_the_earlier_reply(alice: ClientConfig, monkeypatch: pytest.MonkeyPatch):

@@ -2,6 +2,7 @@
 
 import threading
 from collections.abc import Callable, Iterable, Iterator
+from concurrent import futures
 from typing import Self
 
 import numpy as np
@@ -179,10 +180,10 @@ class Client(BaseClient):
         check_time("timeout_s", timeout_s := self._timeout(timeout_s))
         seq = self.publish(topic, payload, key=key)
         with self._replies.expecting(seq, self.session, self.epoch) as reply:
-            try:
-                return reply.result(min(timeout_s, threading.TIMEOUT_MAX))
-            except TimeoutError:
-                raise self._replies.timeout_error(topic, seq, timeout_s) from None
+            # The timeout of `result` would look like a TimeoutError from a signal handler.
+            if not futures.wait([reply], min(timeout_s, threading.TIMEOUT_MAX)).done:
+                raise self._replies.timeout_error(topic, seq, timeout_s)
+            return reply.result()
 
     def wait(self, timeout_s: float) -> bool:
         """Wait up to `timeout_s` for events, and return True if `poll` has some. Raises the same errors as `poll`."""
