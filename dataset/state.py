@@ -7,6 +7,7 @@ from functools import cached_property
 from itertools import zip_longest
 from typing import NamedTuple
 
+from seriatim.auth.users import user_label
 from seriatim.dataset.source import JournalRange
 from seriatim.dataset.times import format_time
 from seriatim.engine import NO_PRICE, Engine, Instrument, InstrumentTable
@@ -162,7 +163,7 @@ class JournalState:
     def _owners(self) -> dict[int, tuple[str | None, str | None]]:
         """User and name of each session."""
         sessions = session_settings(self._snapshot, self._replica.state.logic_version)
-        return {each.id: (None if each.over else each.user or "operator", each.name or None) for each in sessions}
+        return {each.id: (None if each.over else user_label(each.user), each.name or None) for each in sessions}
 
     def _orders_of(self, session: int) -> Iterator[OpenOrder]:
         user, name = self._owners[session]

@@ -12,6 +12,7 @@ import numpy as np
 
 from seriatim._core import bus
 from seriatim._transport.session_claim import SESSION_NAME_BYTES_MAX
+from seriatim.auth.users import user_label
 from seriatim.client._messages import SequencedMessage
 from seriatim.errors import ConfigError, ServiceFailed
 from seriatim.recorder.event_log.position import LogPosition
@@ -49,7 +50,7 @@ class ServiceMachine:
     def __init__(self, service: Service, name: str, user: str = "") -> None:
         _check_service(service, name)
         self.service, self.name, self.session_name = service, name, bus.SERVICE_PREFIX + name
-        self._user, self._topics = user or "operator", list(service.topics)
+        self._user, self._topics = user_label(user), list(service.topics)
         self._has_events = getattr(service.on_event, "__func__", None) is not Service.on_event
         self.position: LogPosition | None = None
         """The last event that was applied."""

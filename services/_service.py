@@ -6,7 +6,7 @@ from seriatim._common.numbers import whole_number
 from seriatim._core.bus import encode
 from seriatim.client._commands import body_of
 from seriatim.client._messages import Payload, SequencedMessage, payload_bytes
-from seriatim.engine import Command
+from seriatim.engine import Command, SetNumbers
 from seriatim.errors import ConfigError
 from seriatim.recorder.event_log.record import SequencedEvent
 from seriatim.services._context import ACTIVE, Context
@@ -67,9 +67,11 @@ class Service:
         (ACTIVE.context or _refuse()).add_output(encode(request.topic, data, request.seq, request.session))
 
     def submit(self, command: Command) -> None:
-        """Send an order, or any other command of `seriatim.engine`. Its events, or its reject, reach `on_event`."""
+        """Send an order, or another command of `seriatim.engine`. Its events, or its reject, reach `on_event`."""
         if not isinstance(command, Command):
             raise TypeError(f"submit takes a command of seriatim.engine, not {type(command).__name__}")
+        if isinstance(command, SetNumbers):
+            raise TypeError("a service cannot submit SetNumbers, because its session's numbers count its outputs")
         (ACTIVE.context or _refuse()).add_output(body_of(command))
 
     def set_timer(self, name: str, at_ns: int) -> None:

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 /// The owner of a session.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Identity {
-    /// The user's name, or `operator`.
+    /// The user's name, or `operator`. A user of that name is `user operator`: no name has a space.
     pub user: Label,
     /// The session's name.
     pub session_name: Option<Label>,
@@ -21,7 +21,11 @@ pub struct Identity {
 impl Identity {
     /// Returns a session's owner.
     pub fn of(session: &Session) -> Self {
-        let user = Label::from_padded(&session.owner).unwrap_or_else(|| Label::new("operator"));
+        let user = match Label::from_padded(&session.owner) {
+            None => Label::new("operator"),
+            Some(name) if name.as_str() == "operator" => Label::new("user operator"),
+            Some(name) => name,
+        };
         Self { user, session_name: session.name.as_deref().and_then(|name| Label::from_padded(name)) }
     }
 }

@@ -51,9 +51,9 @@ class Script:
         """The seq of the last command."""
         return len(self.frames)
 
-    def log_on(self, user: str, name: str = "") -> int:
+    def log_on(self, user: str, name: str = "", user_roles: sbe.Roles = sbe.Roles.TRADE) -> int:
         """Open a new session."""
-        session, roles = len(self._numbers) + 1, sbe.Roles.TRADE if user else sbe.Roles(255)
+        session, roles = len(self._numbers) + 1, user_roles if user else sbe.Roles(255)
         self._numbers[session] = 0
         self._append(
             0, sbe.OpenSession(session=session, session_epoch=1, instance=1, user=user, roles=roles, name=name).encode()

@@ -2,6 +2,7 @@
 
 from typing import NamedTuple
 
+from seriatim.auth.users import user_label
 from seriatim.sequencer.settings import VenueSettings
 
 
@@ -15,7 +16,7 @@ class OwnerName(NamedTuple):
 
     def __str__(self) -> str:
         if not self.tenant:
-            return self.user or "operator"
+            return user_label(self.user)
         return f"{self.tenant} ({self.user})" if self.user else self.tenant
 
 

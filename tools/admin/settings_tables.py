@@ -9,7 +9,7 @@ from rich.console import RenderableType
 from rich.table import Table
 from rich.text import Text
 
-from seriatim.auth.users import ALL_ROLES
+from seriatim.auth.users import ALL_ROLES, user_label
 from seriatim.engine import Instrument, RiskScope
 from seriatim.engine.open_orders import LiveOrders
 from seriatim.engine.settings import AssignedSettings, InstrumentSettings, OwnerSettings, UserSettings
@@ -201,7 +201,7 @@ def session_rows(sessions: Iterable[SessionSettings], owners: Iterable[OwnerSett
         logged_on = "expired" if session.over else "yes" if session.logged_on else "no"
         copies = ", ".join(map(str, session.copies_of))
         cancel_triggers = triggers.get(session.id, "")
-        yield str(session.id), session.name, session.user or "operator", roles, logged_on, cancel_triggers, copies
+        yield str(session.id), session.name, user_label(session.user), roles, logged_on, cancel_triggers, copies
 
 
 def _cancel_triggers(owner: OwnerSettings) -> str:

@@ -83,6 +83,11 @@ class User:
         return spans(self.accounts if is_account else self.self_trade_groups, f"user {self.name!r}: {field}")
 
 
+def user_label(name: str) -> str:
+    """A session's owner as tables and messages show it. No user can pass for the operator: no name has a space."""
+    return "user operator" if name == "operator" else name or "operator"
+
+
 def check_user_name(name: str) -> None:
     """Raise ConfigError unless `name` is a valid user name, or empty for the operator."""
     if not isinstance(name, str) or len(name) > NAME_BYTES_MAX or not all("!" <= letter <= "~" for letter in name):
