@@ -6,7 +6,7 @@ from pathlib import Path
 
 import click
 import pytest
-from page_reader import Reader, blocks, pages, parse
+from page_reader import BLOCK, Reader, blocks, pages, parse
 
 from tests.dataset.scripted_day import trading_day
 from tests.golden.test_golden import unpacked
@@ -34,6 +34,9 @@ def test_the_examples_of_a_page_run_as_shown(page: str, tmp_path: Path):
     if page == "guides/journal-questions":
         for name, commands in (("monday", 1500), ("tuesday", 300)):
             trading_day(commands).write(tmp_path / name)
+    if page == "reference/codecs":
+        schema = next(text for language, text in BLOCK.findall(pages()[page].read_text()) if language == "xml")
+        (tmp_path / "quotes.xml").write_text(schema)
     with Reader(tmp_path) as reader:
         for block in blocks(pages()[page].read_text()):
             reader.run(block)
