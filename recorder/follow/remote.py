@@ -76,6 +76,8 @@ class RemoteSource:
     Events have their `attribution` if the source is `attributed`.
     """
 
+    _silence_max_s, _stalled_heartbeats_max = RECORDER_LAG_S, STALLED_HEARTBEATS_MAX
+
     def __init__(
         self,
         address: tuple[str, Sequence[str] | RecorderList, str | None],
@@ -188,7 +190,8 @@ class RemoteSource:
             return max(self._retry_at - time.monotonic(), 0.0)
         with suppress(AeronError):
             if self._connection is not None and self._connection.is_connected:
-                return max(self._received_at + HEARTBEAT_DUE_S - time.monotonic(), OVERDUE_POLL_S)
+                due_s = min(HEARTBEAT_DUE_S, self._silence_max_s)
+                return max(self._received_at + due_s - time.monotonic(), OVERDUE_POLL_S)
         return 0.0
 
     def poll(self) -> Batch | None:
@@ -213,7 +216,7 @@ class RemoteSource:
                 self._recorders.refresh_if_due(self._received_at)
             elif self._connection is None or not self._connection.is_connected:
                 self._lost_reason = "the stream has ended"
-            elif (silent_s := time.monotonic() - self._received_at) > RECORDER_LAG_S and (
+            elif (silent_s := time.monotonic() - self._received_at) > self._silence_max_s and (
                 self._can_fail_over or silent_s > NODE_SILENCE_S
             ):
                 self._lost_reason = f"nothing was received for {silent_s:.0f} s"
@@ -260,7 +263,7 @@ class RemoteSource:
         if position.next_seq > self._target_seq and self._caught_up_seq is None:
             self._caught_up_seq = self._seq
         self._stalled_heartbeats = self._stalled_heartbeats + 1 if position.end_seq >= self._seq else 0
-        if self._can_fail_over and self._stalled_heartbeats >= STALLED_HEARTBEATS_MAX:
+        if self._can_fail_over and self._stalled_heartbeats >= self._stalled_heartbeats_max:
             self._lost_reason = f"the recorder on {self._channel} is not making progress"
 
     def _append(self, batch: Batch, epoch: int) -> None:

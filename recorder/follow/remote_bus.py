@@ -14,7 +14,7 @@ from seriatim.errors import Disconnected, FollowRefused, NoAnswer
 from seriatim.recorder.event_log.attribution import COMMANDS_MARK, join_marked
 from seriatim.recorder.event_log.position import LogPosition
 from seriatim.recorder.event_log.record import Events, Record, RecordHeader, check_record, encode_record
-from seriatim.recorder.follow.bus_request import BusRequest
+from seriatim.recorder.follow.bus_request import HEARTBEAT_INTERVAL_S, SILENCE_MAX_S, BusRequest
 from seriatim.recorder.follow.recorder_list import ClientRecorders
 from seriatim.recorder.follow.remote import RemoteSource
 from seriatim.recorder.follow.sources import Batch
@@ -26,6 +26,8 @@ SCHEMA_VERSION_MIN = 7
 
 class RemoteBusSource(RemoteSource):
     """Streams from the recorders of a client. Its batches end with whole commands."""
+
+    _silence_max_s, _stalled_heartbeats_max = SILENCE_MAX_S, round(RECORDER_LAG_S / HEARTBEAT_INTERVAL_S)
 
     def __init__(self, config: ClientConfig, start: tuple[int, int, LogPosition | None], wanted: BusRequest) -> None:
         self._wanted = wanted

@@ -17,6 +17,7 @@ from seriatim.errors import FollowRefused, LogRewound, PositionGone, SeriatimErr
 from seriatim.journal import JournalError, JournalReader
 from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.event_log.position import LogHistory, LogPosition, check_history, seq_near
+from seriatim.recorder.follow.bus_request import HEARTBEAT_INTERVAL_S
 from seriatim.recorder.follow.journal_history import JournalHistory
 from seriatim.recorder.follow.sources import JournalSource, LogSource, ServedSource
 from seriatim.recorder.replay.bus_source import BusSource, Subscriber
@@ -263,7 +264,8 @@ class ReplaySession:
         return sent > 0
 
     def _send_position(self, now: float, end_seq: int) -> None:
-        if not self.is_following or self._queue or now - self._position_sent_at < POSITION_INTERVAL_S:
+        interval_s = POSITION_INTERVAL_S if self.subscriber is None else HEARTBEAT_INTERVAL_S
+        if not self.is_following or self._queue or now - self._position_sent_at < interval_s:
             return
         self._position_sent_at = now
         next_seq = self.next_seq

@@ -122,7 +122,9 @@ def test_an_instrument_is_defined_once_and_other_terms_are_rejected(admin: Admin
 
 def test_a_user_without_the_role_gets_an_error_that_names_it(admin: Admin):
     for line in ("instrument define 8 ELM --tick-size 1 --lot-size 1", "halt 8", "session kill 1", "trade bust 1"):
-        assert "administer for operator commands, publish for messages" in " ".join(admin(line, user="desk", code=1).split())
+        assert "administer for operator commands, publish for messages" in " ".join(
+            admin(line, user="desk", code=1).split()
+        )
 
 
 def test_json_has_the_result_or_the_reject_reason(setup: VenueWithUsers):
