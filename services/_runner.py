@@ -8,6 +8,8 @@ import enum
 import math
 from collections.abc import Callable
 
+import numpy as np
+
 from seriatim._common.log import Log
 from seriatim.client import Client
 from seriatim.errors import CommandRefused, Disconnected, LogLost, LogonRefused, NoAnswer, SessionEnded
@@ -21,6 +23,8 @@ log = Log("seriatim.service")
 
 SEND_BATCH = 1024
 """Outputs per call of the client. It bounds the work that a full window wastes."""
+SLICE_NS, SLICE_ROWS_MIN, SLICE_ROWS_MAX, SLICE_GROWTH = 50_000_000, 64, 4096, 16
+"""The active copy executes a batch in slices that take about this long, and sends outputs between them."""
 POLL_NS = 1_000_000
 """Interval of the turns while a response or send capacity is awaited."""
 TURNS_PER_TAKEOVER = 4
@@ -67,6 +71,8 @@ class Runner:
         self._turned_ns = self._retry_ns = clock_ns()
         self._overdue_ns: int | None = None
         """How long a standby has waited for the active copy; None if it waits for nothing."""
+        self._waiting_since_ns = -math.inf
+        """The log time at which that wait began."""
         self.sync_probe: ProbeAck | None = None
         """The probe up to which it read when it last finished syncing."""
         self._backoff = 1
@@ -80,15 +86,37 @@ class Runner:
         return is_ready and not self.machine.outputs and self._until_timer_ns(self._clock_ns()) > 0
 
     def apply(self, batch: Events, position: LogPosition) -> None:
-        """Execute the next batch. Raises ServiceFailed."""
-        machine = self.machine
-        self._offset_ns = max(self._offset_ns, (position.time_ns or 0) - self._clock_ns())  # the batch may be old
+        """Execute the next batch. Raises ServiceFailed, and the errors of `turn`."""
+        machine, began_ns, time_ns = self.machine, self._clock_ns(), position.time_ns or 0
+        self._offset_ns = max(self._offset_ns, time_ns - began_ns)  # the batch may be old
         logged, had_outputs = machine.outputs.logged, len(machine.outputs) > 0
-        machine.apply(batch, position)
+        if self.phase is Phase.ACTIVE and len(batch) > SLICE_ROWS_MIN:
+            self._apply_in_slices(batch, position)
+        else:
+            machine.apply(batch, position)
+        if self.phase is Phase.STANDBY and time_ns < self._waiting_since_ns:
+            self._turned_ns += self._clock_ns() - began_ns  # the awaited output may be behind this backlog
         if machine.outputs.logged > logged:
             self._overdue_ns, self._backoff = None, 1
         elif not had_outputs:
             self._overdue_ns = None
+
+    def _apply_in_slices(self, batch: Events, position: LogPosition) -> None:
+        """Each slice ends with a whole command."""
+        seqs, times_ns = np.ascontiguousarray(batch.rows["seq"]), batch.rows["time_ns"]
+        start, rows = 0, SLICE_ROWS_MIN
+        while (end := int(seqs.searchsorted(seqs[min(start + rows, len(seqs)) - 1], "right"))) < len(seqs):
+            began_ns, last = self._clock_ns(), position._replace(seq=int(seqs[end - 1]), time_ns=int(times_ns[end - 1]))
+            self.machine.apply(batch.where(slice(start, end)), last)
+            elapsed_ns, start = self._clock_ns() - began_ns, end
+            rows = min(1 + rows * SLICE_NS // max(elapsed_ns, SLICE_NS // SLICE_GROWTH), SLICE_ROWS_MAX)
+            try:
+                if self.phase is Phase.ACTIVE and self._clock_ns() - self._turned_ns >= SLICE_NS:
+                    self.turn()
+            except Exception:
+                self.machine.apply(batch.where(slice(start, None)), position)  # a follower can resume only there
+                raise
+        self.machine.apply(batch.where(slice(start, None)), position)
 
     def turn(self) -> float:
         """Do what is due, and return the nanoseconds until the next turn, unless a batch arrives before.
@@ -127,6 +155,8 @@ class Runner:
             self._overdue_ns, self._backoff = None, 1
             return wait_ns
         interval_ns = self._takeover_ns // TURNS_PER_TAKEOVER
+        if self._overdue_ns is None:
+            self._waiting_since_ns = now_ns + self._offset_ns
         self._overdue_ns = 0 if self._overdue_ns is None else self._overdue_ns + min(elapsed_ns, interval_ns)
         if (remaining_ns := self._backoff * self._takeover_ns - self._overdue_ns) > 0:
             return min(interval_ns, remaining_ns)

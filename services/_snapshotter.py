@@ -1,5 +1,6 @@
 """Takes a copy's periodic snapshots, and holds back the truncation of the history that follows them."""
 
+import random
 import time
 from concurrent.futures import Future, ThreadPoolExecutor
 from pathlib import Path
@@ -24,7 +25,7 @@ class Snapshotter(Closeable):
         self, machine: ServiceMachine, store: SnapshotStore, interval_s: float, event_log: Path | None
     ) -> None:
         self._machine, self._store, self._interval_s, self._event_log = machine, store, interval_s, event_log
-        self._due_at, self._taken_seq = time.monotonic() + interval_s, machine.seq
+        self._due_at, self._taken_seq = self._next_due_at(), machine.seq
         self.unconfirmed: ServiceSnapshot | None = None
         self.saved_seq = 0 if machine.position is None else machine.seq
         self.has_failed = False
@@ -47,8 +48,12 @@ class Snapshotter(Closeable):
         """Take a snapshot, unless the last one is current. Raises ServiceFailed."""
         if self._machine.seq != self._taken_seq or self.has_failed:
             self.unconfirmed, self._taken_seq = self._machine.snapshot(), self._machine.seq
-        self._due_at = time.monotonic() + self._interval_s
+        self._due_at = self._next_due_at()
         self._write_if_confirmed()
+
+    def _next_due_at(self) -> float:
+        """The time is random, so that a standby can take over while a slow `snapshot` holds up the active copy."""
+        return time.monotonic() + self._interval_s * random.SystemRandom().uniform(0.5, 1)
 
     def _write_if_confirmed(self) -> None:
         snapshot = self.unconfirmed

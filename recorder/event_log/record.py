@@ -62,7 +62,7 @@ class Events:
     def __len__(self) -> int:
         return len(self.rows)
 
-    def where(self, mask: np.ndarray) -> "Events":
+    def where(self, mask: np.ndarray | slice) -> "Events":
         """The events whose rows `mask` selects."""
         return Events(self.rows[mask].view(EventArray), self.listings, self.attribution, self.commands)
 

@@ -37,6 +37,12 @@ class Doubled(Tally):
         super().on_message(message)
 
 
+class Slow(Tally):
+    def on_message(self, message: SequencedMessage) -> None:
+        time.sleep(0.002)
+        super().on_message(message)
+
+
 class Fragile(Service):
     topics = ("in",)
 

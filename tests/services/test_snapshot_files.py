@@ -102,3 +102,9 @@ def test_a_snapshot_is_written_only_once_the_log_confirms_its_outputs(tmp_path: 
             machine.outputs.confirm(SNAPSHOT.pending, [42, 43])
         snapshotter.poll()
     assert minutes(store) == [90] * is_confirmed
+
+
+def test_copies_that_start_together_do_not_pause_for_their_snapshots_together(tmp_path: Path):
+    machine, store = new_machine(Tally, SERVICE), SnapshotStore(tmp_path, SERVICE)
+    due_at = [Snapshotter(machine, store, 60, None)._due_at for _ in range(50)]
+    assert max(due_at) - min(due_at) > 10
