@@ -62,7 +62,7 @@ class _ServiceName(click.ParamType):
     type=Number(0.1, 86_400),
     default=60.0,
     metavar="SECONDS",
-    help="Time between snapshots.",
+    help="Longest time between snapshots.",
 )
 @option(
     "--log",
