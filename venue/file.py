@@ -56,7 +56,7 @@ def read_venue_file(directory: Path, command_named: CommandLookup) -> VenueFile:
 def _read(document: dict[str, Any], folder: Path, command_named: CommandLookup) -> VenueFile:
     if not document:
         raise ConfigError("it has no settings; complete it, or remove it")
-    check_keys(document, (*TOP_LEVEL, *PROCESSES, *EMBEDDED, "sink", "services", "instrument", "calendar"), "the file")
+    check_keys(document, (*TOP_LEVEL, *PROCESSES, *EMBEDDED, "sink", "service", "instrument", "calendar"), "the file")
     embedded = {name: document[name] for name in EMBEDDED if name in document}
     for name, table in embedded.items():
         if not isinstance(table, dict):
@@ -74,7 +74,7 @@ def _read(document: dict[str, Any], folder: Path, command_named: CommandLookup) 
     }
     services = {
         name: read_service(name, table, embedded.get("user", {}), folder, command_named("service"))
-        for name, table in named_tables(document, "services")
+        for name, table in named_tables(document, "service")
     }
     return VenueFile(True, context.params, options, embedded, sinks, read_listing(document), services)
 

@@ -1,4 +1,4 @@
-"""Reads the tables `[services.NAME]` of a venue file."""
+"""Reads the tables `[service.NAME]` of a venue file."""
 
 from dataclasses import dataclass
 from pathlib import Path
@@ -28,7 +28,7 @@ class ServiceEntry:
 
 def read_service(name: str, table: dict[str, Any], users: Any, folder: Path, command: click.Command) -> ServiceEntry:
     """Check a table without importing its class. `users` holds the tables `[user.NAME]`. Raises ConfigError."""
-    what = f"[services.{name}]"
+    what = f"[service.{name}]"
     check_keys(table, KEYS, what)
     settings: dict[str, Any] = {"name": name, "snapshots": SNAPSHOTS, **table}
     source, _, class_name = str(settings.pop("class", "")).rpartition(":")

@@ -182,7 +182,7 @@ def _check_encryption(source: Path, venue: VenueFile, files: SettingsFiles, aero
             plain.append(f"[sink.{name}]")
     for name, entry in venue.services.items():
         if "node" in strict and not any(option.startswith("--tls-ca-file=") for option in entry.options):
-            plain.append(f"[services.{name}]")
+            plain.append(f"[service.{name}]")
     if plain:
         raise ConfigError(
             f"{source}: require-tls also applies to a cluster's own gateways and sinks; add tls-ca-file to "

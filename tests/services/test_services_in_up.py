@@ -1,4 +1,4 @@
-"""`[services.NAME]` in a venue file."""
+"""`[service.NAME]` in a venue file."""
 
 import re
 import shutil
@@ -24,7 +24,7 @@ from tests.services.copies import HOSTED, counters
 from tests.tools.test_up import free_ports, up
 from tests.waiting import TIMEOUT_S, wait_for
 
-TALLY = '[services.tally]\nclass = "hosted.py:Tally"\n'
+TALLY = '[service.tally]\nclass = "hosted.py:Tally"\n'
 AS_ALICE = 'user = "alice"\n[user.alice]\nkey-file = "alice.key"\nroles = ["publish"]\n'
 
 
@@ -43,9 +43,9 @@ def tally(config: ClientConfig) -> tuple[str, int]:
 @pytest.mark.parametrize(
     ("text", "cause"),
     [
-        ("[services.tally]", "needs class ="),
+        ("[service.tally]", "needs class ="),
         (TALLY.replace(":Tally", ""), "needs class ="),
-        (TALLY.replace(".tally", ""), "[services.NAME]"),
+        (TALLY.replace(".tally", ""), "[service.NAME]"),
         (TALLY.replace("tally", "x" * 200), "not a valid service name"),
         (TALLY + "replicas = 0", "replicas must be"),
         (TALLY + "replicas = true", "replicas must be"),
@@ -62,7 +62,7 @@ def test_a_mistake_in_a_table_is_refused(tmp_path: Path, text: str, cause: str):
 
 @pytest.mark.system
 def test_a_plain_bus_runs_services_and_restarts_a_failing_one_ever_more_slowly(tmp_path: Path):
-    fragile, aeron_dir = '[services.fragile]\nclass = "hosted:Fragile"\n', fresh_aeron_dir()
+    fragile, aeron_dir = '[service.fragile]\nclass = "hosted:Fragile"\n', fresh_aeron_dir()
     write_venue(tmp_path, f"{fragile}{TALLY}replicas = 2\n{AS_ALICE}")
 
     def supervisor(name: str) -> int | None:
