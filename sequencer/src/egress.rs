@@ -130,6 +130,11 @@ impl<O: Outboxes> Egress<O> {
                 self.open_route(envelope, opened, executed.sessions().copies());
                 return Some(logon);
             }
+            // A frame that was executed together with the awaited one has ended the logon.
+            let is_taken_over = executed.sessions().get(logon.session).is_some_and(|it| it.epoch != logon.epoch);
+            let reason = if is_taken_over { RefusalReason::StaleEpoch } else { RefusalReason::NotLoggedOn };
+            let refusal = Refusal { number: logon.correlation_id, expected: 0, session: logon.session, reason };
+            self.refuse(logon.connection, refusal);
         }
         None
     }

@@ -214,6 +214,8 @@ impl<T: Transport> Link<T> {
             RefusalReason::IntakeStopped if !is_first || self.config.is_cluster => {
                 self.sessions.set_state(slot, State::Waiting { retry_ns: now_ns + RETRY_DELAY_NS })
             }
+            // The logon has ended while it was moving. The next attempt succeeds, or learns the cause.
+            RefusalReason::NotLoggedOn => self.sessions.set_state(slot, State::Waiting { retry_ns: 0 }),
             _ if is_first => self.sessions.fail(slot, State::Closed, Error::LogonRefused(reason)),
             RefusalReason::StaleEpoch => self.sessions.fail(slot, State::TakenOver, Error::TakenOver(id)),
             _ => self.sessions.fail(slot, State::Refused, Error::LogonRefused(reason)),

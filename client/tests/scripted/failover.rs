@@ -240,3 +240,13 @@ fn a_link_reaches_a_member_that_is_added_while_it_runs() {
     script.run(1);
     assert_eq!(script.link.endpoint(), Some(Endpoint::Member(3)));
 }
+
+#[test]
+fn a_logon_that_has_ended_during_its_move_is_repeated_at_once() {
+    let (mut script, [_, _, leader]) = cluster(false);
+    let slot = script.link.add_session(Claim { session: 1, resumes: true, ..Claim::new(1) }, None);
+    script.link.log_on(slot, script.now_ns).unwrap();
+    refuse(&leader, 1, requests(&leader, logon_codec::SBE_TEMPLATE_ID)[0], RefusalReason::NotLoggedOn);
+    script.run(20);
+    assert_eq!((script.poll(slot), requests(&leader, logon_codec::SBE_TEMPLATE_ID).len()), (Ok(Vec::new()), 2));
+}

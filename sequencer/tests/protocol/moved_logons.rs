@@ -9,6 +9,7 @@ use messages::durability::Durability::Fsync;
 use messages::refusal_reason::RefusalReason;
 use messages::roles::Roles;
 use messages::{accepted_codec, cancelled_codec, filled_codec};
+use sequencer::client::egress_frames::{EgressFrame, frames};
 use sequencer::client::rows::RowCallback;
 use sequencer::client::{ClientSession, SessionError};
 use sequencer::ingress::intake::{Attached, Claim, Verdict};
@@ -105,6 +106,23 @@ fn a_logon_that_ends_before_it_has_moved_stays_ended() {
     assert!(harness.log_on(resume, GRPC).is_moved);
     let takeover = harness.log_on(Claim { instance: CLIENT + 1, resumes: false, ..resume }, OTHER);
     harness.run_for(1);
-    assert!(harness.frames(GRPC).is_empty());
+    assert_eq!(only_refusal(&mut harness, GRPC), RefusalReason::StaleEpoch);
     assert_eq!(decode_logon(&harness.frames(OTHER)[0]).epoch, takeover.epoch);
+}
+
+#[test]
+fn a_move_is_refused_if_its_logon_is_closed_first() {
+    let (mut harness, logon, resume) = harness();
+    harness.send(UDP, &command(logon, 4, &new_order(2)));
+    assert!(harness.log_on(resume, GRPC).is_moved);
+    harness.node.sequencer.leave(GRPC, logon.session, logon.epoch);
+    harness.run_for(1);
+    assert_eq!(only_refusal(&mut harness, GRPC), RefusalReason::NotLoggedOn);
+}
+
+fn only_refusal(harness: &mut EgressHarness, connection: u32) -> RefusalReason {
+    match Vec::from_iter(frames(&harness.frames(connection).concat()))[..] {
+        [(EgressFrame::Refused { reason, .. }, _)] => reason,
+        ref others => panic!("{others:?}"),
+    }
 }
