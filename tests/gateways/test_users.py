@@ -194,11 +194,21 @@ def test_a_user_that_may_no_longer_trade_loses_its_protected_orders(exchange: Ex
             file.write_text(users.replace(ROLES["firm"], ROLES["supervisor"]))
             exchange.reload()
         wait_for(lambda: not live_prices(exchange.web, "viewer"))
-        with pytest.raises(ConnectionClosed, match="not_allowed"), trading(exchange.web, 1, "viewer"):
-            pass
-    with trading(exchange.web, 0, "viewer") as client:
-        call(client, PLACE)
+        with pytest.raises(ConnectionClosed, match="not_allowed"):
+            wait_for(lambda: place_protected(exchange, 1))
+    wait_for(lambda: place_protected(exchange, 0))
     wait_for(lambda: not live_prices(exchange.web, "viewer"))
+
+
+def place_protected(exchange: Exchange, grace_s: int) -> bool:
+    """Return False if the gateway asks for a reconnect, because a reload has just ended the session's logon."""
+    try:
+        with trading(exchange.web, grace_s, "viewer") as client:
+            return call(client, PLACE)["status"] == 201
+    except ConnectionClosed as closed:
+        if closed.rcvd is None or closed.rcvd.code != 1013:
+            raise
+        return False
 
 
 def fix_status(client: FixClient, fields: dict[int, object]) -> str:
