@@ -64,9 +64,13 @@ class MarketSeries:
         return best
 
 
-def market_series(journal: "Journal", symbol: str | None = None) -> MarketSeries:
+def market_series(
+    journal: "Journal", symbol: str | None = None, span_ns: tuple[int, int] | None = None
+) -> MarketSeries:
     """The series of an instrument, by default the one whose quote changed most often, from its first change to its
     last, across amendments. Raises ConfigError if no quote changed, and InstrumentLookupError for an unknown symbol.
+
+    `span_ns` replaces the times of the first and the last change.
     """
     instruments = instruments_at(journal.source, journal.last_seq)
     current = current_ids(instruments)
@@ -80,7 +84,7 @@ def market_series(journal: "Journal", symbol: str | None = None) -> MarketSeries
         raise ConfigError(f"the book of {symbol} did not change from seq {journal.first_seq} to {journal.last_seq}")
     instrument = instruments[max(active, key=activity.__getitem__)]
     ids = [each for each in current if current[each] == instrument.id]
-    _, first_ns, last_ns = activity[instrument.id]
+    first_ns, last_ns = span_ns or activity[instrument.id][1:]
     width_ns = next(width for width in WIDTHS_NS if last_ns // width - first_ns // width < INTERVALS_MAX)
     start_ns = first_ns - first_ns % width_ns
     ends_ns = range(start_ns + width_ns - 1, last_ns + width_ns, width_ns)

@@ -53,15 +53,15 @@ def plot_command(
     axis_zone = typed_zone if zone is None else parse_zone(zone)
     since, until = (each.in_zone(axis_zone) if isinstance(each, PartialTime) else each for each in (since, until))
     with optional_extra("plot"):
+        from seriatim.dataset.chart import draw, render  # noqa: PLC0415 - optional
         from seriatim.dataset.journal import Journal  # noqa: PLC0415 - loads the engine
         from seriatim.dataset.market_series import market_series  # noqa: PLC0415 - optional
         from seriatim.dataset.tables import DECIMALS_MAX  # noqa: PLC0415 - loads the engine
-        from seriatim.tools.journal.chart import render  # noqa: PLC0415 - optional
 
     with journal_range(folder, key_file, since, until) as source:
         series = market_series(Journal(source, DECIMALS_MAX), symbol)
     with replacing(path) as file:
-        file.write(render(series, axis_zone, as_html=path.suffix.lower() != ".png"))
+        file.write(render(draw(series, axis_zone), as_html=path.suffix.lower() != ".png"))
     start, end = (format_time(int(time_ns), axis_zone) for time_ns in series.edges_ns[[0, -1]])
     result = {"file": str(path), "symbol": series.instrument.symbol, "start": start, "end": end}
     emit({**result, "intervals": len(series.volume), "trades": series.trades}, as_json)

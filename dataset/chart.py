@@ -3,6 +3,7 @@
 import html
 import io
 import math
+from collections.abc import Sequence
 from datetime import tzinfo
 
 import numpy as np
@@ -29,20 +30,21 @@ PAGE = """<!doctype html>
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <title>{title}</title>
 <style>body {{ margin: 1rem auto; max-width: 90rem; }} svg {{ width: 100%; height: auto; }}</style>
-<div role="img" aria-label="{title}: price, depth, spread and volume">{svg}</div>
+<div role="img" aria-label="{title}: {panels}">{svg}</div>
 </html>
 """
 
 
-def render(series: MarketSeries, zone: tzinfo, *, as_html: bool) -> bytes:
+def render(figure: Figure, *, as_html: bool) -> bytes:
     """The chart as a PNG image, or as a web page that needs no other file."""
-    figure, output = draw(series, zone), io.BytesIO()
+    output = io.BytesIO()
     if not as_html:
         figure.savefig(output, format="png", dpi=120)
         return output.getvalue()
     figure.savefig(output, format="svg", metadata={"Date": None})
     svg = output.getvalue().decode()
-    return PAGE.format(title=html.escape(title(series, zone)), svg=svg[svg.index("<svg") :]).encode()
+    panels = html.escape(", ".join(panel.get_ylabel() for panel in figure.axes))
+    return PAGE.format(title=html.escape(figure.get_suptitle()), panels=panels, svg=svg[svg.index("<svg") :]).encode()
 
 
 def title(series: MarketSeries, zone: tzinfo) -> str:
@@ -66,18 +68,23 @@ def draw(series: MarketSeries, zone: tzinfo) -> Figure:
     volume.set_ylim(bottom=0)
     unit, unit_ns = next(unit for unit in UNITS if series.width_ns % unit[1] == 0)
     labels = "Price", "Depth by price", "Spread", f"Volume per {series.width_ns // unit_ns} {unit}"
+    label_panels(panels, labels, edges, zone)
+    depth.grid(visible=False)
+    return figure
+
+
+def label_panels(panels: Sequence[Axes], labels: Sequence[str], edges: NDArray[np.float64], zone: tzinfo) -> None:
+    """Give stacked panels their labels, grids and shared time axis."""
     for panel, label in zip(panels, labels, strict=True):
         panel.set_ylabel(label)
         panel.ticklabel_format(axis="y", style="plain", useOffset=False)
         panel.grid(color="#e6e8eb")
         panel.set_axisbelow(True)
         panel.spines[["top", "right"]].set_visible(False)
-    depth.grid(visible=False)
     locator = dates.AutoDateLocator(tz=zone)
-    volume.xaxis.set(major_locator=locator, major_formatter=dates.ConciseDateFormatter(locator, tz=zone))
-    volume.set(xlim=(edges[0], edges[-1]), xlabel=f"Time, {zone}")
-    figure.align_ylabels()
-    return figure
+    panels[-1].xaxis.set(major_locator=locator, major_formatter=dates.ConciseDateFormatter(locator, tz=zone))
+    panels[-1].set(xlim=(edges[0], edges[-1]), xlabel=f"Time, {zone}")
+    panels[-1].figure.align_ylabels()
 
 
 def _draw_prices(

@@ -1,0 +1,1 @@
+"""Backtests: a program run against a recorded journal, and its results."""

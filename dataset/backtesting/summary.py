@@ -1,0 +1,105 @@
+"""Reads a program's orders and fills from the journal of a backtest, and totals them."""
+
+from collections import Counter
+from collections.abc import Collection, Iterator
+from decimal import Context, Decimal, localcontext
+
+import pyarrow as pa
+
+from seriatim.dataset._valid_trades import pc, valid_trades
+from seriatim.dataset.backtesting.result import RECORDING_USER, InstrumentSummary
+from seriatim.dataset.identity import instruments_at
+from seriatim.dataset.journal import Journal
+from seriatim.dataset.tables import DECIMALS, DECIMALS_MAX, Table
+
+_EXACT = Context(prec=200)
+FILL_COLUMNS = "seq", "time", "trade_id", "order_id", "client_order_id", "session", "instrument", "symbol", "side"
+FILL_COLUMNS += "trade_price", "trade_quantity", "liquidity"
+"""The columns of `order_events` that a fill keeps."""
+
+
+class ProgramActivity:
+    """The orders and fills of every session but the recording's."""
+
+    def __init__(self, journal: Journal) -> None:
+        self._instruments = table = instruments_at(journal.source, journal.last_seq)
+        all_terms = *table, *(table[each] for each in table.retired)
+        places = (-int(size.as_tuple().exponent) for each in all_terms for size in (each.tick_size, each.lot_size))
+        self._journal = Journal(journal.source, max([DECIMALS, *places]))
+        self._orders, self._rejected = Counter[int](), Counter[int]()
+        self.fills = self._scan()
+
+    def _scan(self) -> pa.Table:
+        """Count the orders, and return the fills."""
+        table = self._journal.order_events.select("user", "kind", *FILL_COLUMNS)
+        fills, busted = [], []
+        for events in _program_rows(table):
+            kinds = events["kind"]
+            is_listed = events["symbol"].is_valid()
+            for kind, counts in ("accepted", self._orders), ("rejected", self._orders), ("rejected", self._rejected):
+                counts.update(events["instrument"].filter(pc.and_(is_listed, pc.equal(kinds, kind))).to_pylist())
+            fills.append(events.filter(pc.equal(kinds, "filled")))
+            busted += events["trade_id"].filter(pc.equal(kinds, "busted")).to_pylist()
+        rows = pa.Table.from_batches(fills, table.schema).select(FILL_COLUMNS)
+        rows = rows.filter(pc.invert(pc.is_in(rows["trade_id"], pa.array(busted, pa.uint64()))))
+        return rows.rename_columns({"trade_price": "price", "trade_quantity": "quantity"})
+
+    def rejects(self) -> dict[str, int]:
+        """The number of rejected commands by reason, the most frequent first."""
+        batches = _program_rows(self._journal.commands.select("user", "reject_reason"))
+        reasons = (reason for batch in batches for reason in batch["reject_reason"].drop_null().to_pylist())
+        return dict(Counter(reasons).most_common())
+
+    def summary(self, recorded: Journal, fee_rate: Decimal) -> dict[str, InstrumentSummary]:
+        """The totals by symbol, marked at the prices of `recorded`."""
+        with localcontext(_EXACT):
+            marks = _mark_prices(recorded, self._orders)
+            symbols = sorted((self._instruments[each].symbol, each) for each in self._orders)
+            return {symbol: self._totals(each, marks.get(each), fee_rate) for symbol, each in symbols}
+
+    def _totals(self, instrument: int, mark: Decimal | None, fee_rate: Decimal) -> InstrumentSummary:
+        fills = self.fills.filter(pc.equal(self.fills["instrument"], instrument))
+        bought = sold = cash = fees = Decimal(0)
+        for fill in fills.select(("side", "price", "quantity")).to_pylist():
+            value = fill["price"] * fill["quantity"]
+            fees += abs(value) * fee_rate
+            if fill["side"] == "buy":
+                bought, cash = bought + fill["quantity"], cash - value
+            else:
+                sold, cash = sold + fill["quantity"], cash + value
+        position = bought - sold
+        return InstrumentSummary(
+            orders=self._orders[instrument],
+            rejects=self._rejected[instrument],
+            fills=len(fills),
+            bought=_plain(bought),
+            sold=_plain(sold),
+            position=_plain(position),
+            mark_price=None if mark is None else _plain(mark),
+            fees=_plain(fees),
+            profit=None if position and mark is None else _plain(cash - fees + position * (mark or 0)),
+        )
+
+
+def _program_rows(table: Table) -> Iterator[pa.RecordBatch]:
+    return (batch.filter(pc.not_equal(batch["user"], RECORDING_USER)) for batch in table.batches())
+
+
+def _mark_prices(recorded: Journal, instruments: Collection[int]) -> dict[int, Decimal]:
+    """The `mark_price` of each instrument that has one."""
+    state, marks = recorded.at(), dict[int, Decimal]()
+    for instrument in (terms.id for terms in state.instruments if terms.id in instruments):
+        book = state.book(instrument, 1)
+        if book.bids and book.asks and book.bids[0].price <= book.asks[0].price:
+            marks[instrument] = (book.bids[0].price + book.asks[0].price) / 2
+    if unmarked := [each for each in instruments if each not in marks]:
+        for trades in valid_trades(recorded.source.to_end(), recorded.last_seq, DECIMALS_MAX):
+            for instrument in unmarked:
+                if len(prices := trades["price"].filter(pc.equal(trades["instrument"], instrument))):
+                    marks[instrument] = prices[-1].as_py()
+    return marks
+
+
+def _plain(amount: Decimal) -> Decimal:
+    """The same amount without trailing zeros after the point."""
+    return Decimal(f"{amount.normalize():f}")
