@@ -119,11 +119,15 @@ class SimulatedClient(Client):
     def orders(self) -> SessionOrders:
         """Like `Client.orders`, from the committed log."""
         native, session, (known, _) = self.venue.native, self.session, self._session.last_known_event
-        if not native.has_recorder():
-            raise NoRecorder("the simulated recorder is stopped; call start_recorder()")
-        self.venue.run_until(lambda: native.orders(session)[1] >= known, "the orders were not available")
-        rows, last_event = native.orders(session)
-        return SessionOrders(np.frombuffer(rows, LIVE_ORDER), LastEvent(last_event))
+        self.venue.run_until(lambda: orders_of(native, session).last_event[0] >= known, "the orders were not available")
+        return orders_of(native, session)
+
+
+def orders_of(host: core.Host, session: int) -> SessionOrders:
+    """Return a session's live orders in the committed log. Raises NoRecorder."""
+    if (found := host.orders(session)) is None:
+        raise NoRecorder("the simulated recorder is stopped; call start_recorder()")
+    return SessionOrders(np.frombuffer(found[0], LIVE_ORDER), LastEvent(found[1]))
 
 
 def _retry_ns(error: BaseException) -> float:

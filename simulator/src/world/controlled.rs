@@ -9,8 +9,9 @@ use crate::actors::recorder::Outage;
 use crate::actors::session_log::SessionLog;
 use crate::context::{NODE_WEIGHT, STEP_NS};
 use crate::environment::random::Random;
-use crate::environment::transport::{SimulatedLink, clock_ns};
+use crate::environment::transport::{CLOCK_RATE, SimulatedLink, clock_ns};
 use crate::faults::Fault;
+use crate::host::{Host, SessionOrders};
 use crate::servers::Servers;
 use crate::servers::cluster::hold::HeldFault;
 use crate::servers::profile::Profile;
@@ -89,45 +90,6 @@ impl ControlledWorld {
         }
     }
 
-    /// Adds a client that acts as the operator, and returns its index. Its link starts closed and without a session.
-    pub fn add_client(&mut self, has_fallback: bool, timeout_ns: i64) -> usize {
-        let WorldConfig { nodes, clients, .. } = self.world.config;
-        let config = Config {
-            members: match nodes {
-                1 => vec!["the simulated network".into()],
-                _ => (1..=nodes).map(|id| format!("simulated member {id}")).collect(),
-            },
-            is_cluster: nodes > 1,
-            recorders: nodes,
-            has_fallback,
-            timeout_ns,
-            reconnect_ns: timeout_ns,
-            ..Config::default()
-        };
-        let mut client = LinkClient::new(Random::new(self.random()), config);
-        client.wire.detects_corruption = true;
-        self.world.links.push(client);
-        self.observed.push((0, 0, None));
-        self.apply_outages();
-        if nodes > 1 {
-            let others = NODE_WEIGHT as usize * nodes + clients;
-            self.world.step_divisor = (others + self.clients()).div_ceil(others + PLANNED_CLIENTS) as i64;
-        }
-        self.observed.len() - 1
-    }
-
-    /// Adds a session to a client's link. It replaces the previous one in the timeline.
-    pub fn add_session(&mut self, client: usize, claim: Claim, last_event: Option<LastEvent>) -> Slot {
-        let slot = self.link_mut(client).add_session(claim, last_event);
-        self.observed[client] = (slot, 0, None);
-        slot
-    }
-
-    /// Returns the time on the clients' clocks.
-    pub fn client_clock_ns(&self) -> i64 {
-        clock_ns(self.world.now_ns() - self.world.context.skipped_ns)
-    }
-
     /// Advances time without a step, as if all machines were suspended.
     pub fn skip(&mut self, duration_ns: i64) {
         let context = &mut self.world.context;
@@ -155,31 +117,9 @@ impl ControlledWorld {
         }
     }
 
-    /// Returns true if the caller's services need a turn before the next step.
-    pub fn is_alarm_due(&self) -> bool {
-        self.alarm.is_some_and(|alarm| {
-            self.world.now_ns() >= alarm.at_ns || self.blocks().len() > alarm.blocks || self.service_fault.is_some()
-        })
-    }
-
     /// Returns a random number determined by the seed.
     pub fn random(&mut self) -> u64 {
         self.world.context.random.next_u64()
-    }
-
-    /// Returns the number of the caller's clients.
-    pub fn clients(&self) -> usize {
-        self.observed.len()
-    }
-
-    /// Returns a client's link.
-    pub fn link(&self, client: usize) -> &SimulatedLink {
-        &self.world.links[client].link
-    }
-
-    /// Returns a client's link. Call [`ControlledWorld::observe`] between receiving events and taking them.
-    pub fn link_mut(&mut self, client: usize) -> &mut SimulatedLink {
-        &mut self.world.links[client].link
     }
 
     /// Runs one step.
@@ -260,21 +200,6 @@ impl ControlledWorld {
         self.world.servers.node().is_some()
     }
 
-    /// Adds a client's new commands, logons and events to the timeline.
-    pub fn observe(&mut self, client: usize) {
-        let (now_ns, (newest, received, epoch)) = (self.world.now_ns(), &mut self.observed[client]);
-        let LinkClient { link, sent, .. } = &mut self.world.links[client];
-        let mut push = |entry| self.timeline.push(now_ns, entry);
-        sent.drain(..).for_each(|(number, body)| push(Entry::Command(client, number, body)));
-        let Some(session) = link.slots().find(|slot| slot == newest).map(|slot| link.session(slot)) else { return };
-        let logon = session.logon().ok().filter(|_| session.is_logged_on());
-        if std::mem::replace(epoch, logon.map(|logon| logon.epoch)) != *epoch {
-            push(logon.map_or(Entry::LoggedOff(client), |logon| Entry::LoggedOn(client, logon.session)));
-        }
-        let first = std::mem::replace(received, session.events().received());
-        session.events().since(first).for_each(|row| push(Entry::Event(client, *row)));
-    }
-
     /// Crashes the node, or the leader.
     pub fn crash(&mut self) {
         self.interrupt(Fault::Crash, "crashes");
@@ -332,5 +257,111 @@ impl ControlledWorld {
     /// Returns the committed blocks; the first has index 1.
     pub fn blocks(&self) -> &[Vec<u8>] {
         self.world.servers.log()
+    }
+}
+
+impl Host for ControlledWorld {
+    fn now_ns(&self) -> i64 {
+        self.world.now_ns()
+    }
+
+    fn clock_rate(&self) -> i64 {
+        CLOCK_RATE
+    }
+
+    fn client_clock_ns(&self) -> i64 {
+        clock_ns(self.world.now_ns() - self.world.context.skipped_ns)
+    }
+
+    fn add_client(&mut self, has_fallback: bool, timeout_ns: i64, reconnect_ns: i64) -> usize {
+        let WorldConfig { nodes, clients, .. } = self.world.config;
+        let config = Config {
+            members: match nodes {
+                1 => vec!["the simulated network".into()],
+                _ => (1..=nodes).map(|id| format!("simulated member {id}")).collect(),
+            },
+            is_cluster: nodes > 1,
+            recorders: nodes,
+            has_fallback,
+            timeout_ns,
+            reconnect_ns,
+            ..Config::default()
+        };
+        let mut client = LinkClient::new(Random::new(self.random()), config);
+        client.wire.detects_corruption = true;
+        self.world.links.push(client);
+        self.observed.push((0, 0, None));
+        self.apply_outages();
+        if nodes > 1 {
+            let others = NODE_WEIGHT as usize * nodes + clients;
+            self.world.step_divisor = (others + self.clients()).div_ceil(others + PLANNED_CLIENTS) as i64;
+        }
+        self.observed.len() - 1
+    }
+
+    fn clients(&self) -> usize {
+        self.observed.len()
+    }
+
+    /// The session replaces the previous one in the timeline.
+    fn add_session(&mut self, client: usize, claim: Claim, last_event: Option<LastEvent>) -> Slot {
+        let slot = self.link_mut(client).add_session(claim, last_event);
+        self.observed[client] = (slot, 0, None);
+        slot
+    }
+
+    fn link(&self, client: usize) -> &SimulatedLink {
+        &self.world.links[client].link
+    }
+
+    fn link_mut(&mut self, client: usize) -> &mut SimulatedLink {
+        &mut self.world.links[client].link
+    }
+
+    /// Adds a client's new commands, logons and events to the timeline.
+    fn observe(&mut self, client: usize) {
+        let (now_ns, (newest, received, epoch)) = (self.world.now_ns(), &mut self.observed[client]);
+        let LinkClient { link, sent, .. } = &mut self.world.links[client];
+        let mut push = |entry| self.timeline.push(now_ns, entry);
+        sent.drain(..).for_each(|(number, body)| push(Entry::Command(client, number, body)));
+        let Some(session) = link.slots().find(|slot| slot == newest).map(|slot| link.session(slot)) else { return };
+        let logon = session.logon().ok().filter(|_| session.is_logged_on());
+        if std::mem::replace(epoch, logon.map(|logon| logon.epoch)) != *epoch {
+            push(logon.map_or(Entry::LoggedOff(client), |logon| Entry::LoggedOn(client, logon.session)));
+        }
+        let first = std::mem::replace(received, session.events().received());
+        session.events().since(first).for_each(|row| push(Entry::Event(client, *row)));
+    }
+
+    /// Returns true if the caller's services need a turn before the next step.
+    fn is_alarm_due(&self) -> bool {
+        self.alarm.is_some_and(|alarm| {
+            self.world.now_ns() >= alarm.at_ns || self.blocks().len() > alarm.blocks || self.service_fault.is_some()
+        })
+    }
+
+    fn step_until(&mut self, _limit_ns: i64) {
+        self.step(true);
+    }
+
+    fn violation(&self) -> Option<&str> {
+        self.world.violation()
+    }
+
+    fn block_count(&self) -> usize {
+        self.blocks().len()
+    }
+
+    fn block(&mut self, index: usize) -> &[u8] {
+        &self.blocks()[index]
+    }
+
+    fn orders(&self, session: u32) -> Option<SessionOrders> {
+        let replica = self.world.committed();
+        Some(SessionOrders {
+            traded_values: self.recorder()?.traded_values(session),
+            orders: replica.engine().live_orders_of(session).collect(),
+            last_event: replica.sessions().get(session).map_or(0, |session| session.event_count),
+        })
     }
 }

@@ -51,6 +51,11 @@ impl Handle {
         self.link.lock().and_then(|mut link| work(&mut link, self.link.now_ns())).map_err(raise)
     }
 
+    /// Converts seconds to a time on the link's clock.
+    fn nanoseconds(&self, seconds: f64) -> i64 {
+        nanoseconds(seconds)
+    }
+
     fn waits(&self) -> bool {
         self.waits.load(Ordering::Relaxed)
     }

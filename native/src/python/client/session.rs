@@ -3,7 +3,7 @@
 use super::batch::Batch;
 use super::order::{Body, OriginArguments};
 use super::request::{NextStep, Request};
-use super::{Connection, Handle, disconnected_error, nanoseconds};
+use super::{Connection, Handle, disconnected_error};
 use crate::python::buffer::Buffer;
 use client::error::Error;
 use client::link::Slot;
@@ -57,7 +57,8 @@ impl Session {
     }
 
     fn request(&self, goal: Goal, timeout_s: Option<f64>, next_step: NextStep) -> Request {
-        Request::for_session(&self.0, goal, timeout_s.map_or(self.0.handle.timeout_ns, nanoseconds), next_step)
+        let handle = &self.0.handle;
+        Request::for_session(&self.0, goal, timeout_s.map_or(handle.timeout_ns, |it| handle.nanoseconds(it)), next_step)
     }
 }
 

@@ -11,42 +11,36 @@ mod request;
 mod session;
 
 use super::Owned;
-use super::venue::{SharedWorld, Venue, ended};
+use super::host::{Host, Running, STEPS_PER_SLICE, check_invariants, ended, raise};
 use crate::python::call::{catch_panic, lock};
-use crate::python::callback::call_in_module;
 use crate::python::client::link::ClaimFields;
-use crate::python::client::{self as real, disconnected_error, order};
+use crate::python::client::{disconnected_error, nanoseconds, order};
 use client::error::Error;
+use client::link::QUIET_INTERVAL_NS;
 use client::transport::Endpoint;
 use client::wait::Wait;
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
+use request::Request;
 use sequencer::client::missed::LastEvent;
 use session::Session;
-use simulator::environment::transport::{CLOCK_RATE, SimulatedConnection as Connection, SimulatedLink};
-use simulator::world::controlled::ControlledWorld;
+use simulator::environment::transport::{SimulatedConnection as Connection, SimulatedLink};
+use simulator::host::{self, FIRST_CLIENT};
 use std::ops::{Deref, DerefMut};
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::sync::{Arc, MutexGuard};
 
-/// A wait returns after this many steps, so that Python's signal handlers can run.
-const STEPS_PER_SLICE: usize = 1_000;
-
-/// Converts virtual seconds to a time on the client's clock.
-pub(super) fn nanoseconds(seconds: f64) -> i64 {
-    real::nanoseconds(seconds * CLOCK_RATE as f64)
-}
-
 struct Handle {
     link: WorldLink,
     timeout_ns: i64,
+    clock_rate: i64,
     /// Runs the venue's services.
     on_alarm: Py<PyAny>,
 }
 
 /// One client of a world.
 struct WorldLink {
-    world: SharedWorld,
+    host: Host,
     client: usize,
     /// The client's clock as of the last lock.
     locked_ns: AtomicI64,
@@ -55,7 +49,7 @@ struct WorldLink {
 }
 
 /// Exclusive access to a client's link, in a world that has not ended.
-struct Guard<'a>(MutexGuard<'a, Owned<Option<ControlledWorld>>>, usize);
+struct Guard<'a>(MutexGuard<'a, Owned<Option<Running>>>, usize);
 
 impl Handle {
     fn with<T>(&self, work: impl FnOnce(&mut Guard, i64) -> Result<T, Error>) -> PyResult<T> {
@@ -63,6 +57,11 @@ impl Handle {
             Python::attach(|py| self.on_alarm.call0(py).map(drop))?;
         }
         self.link.with(work).map_err(raise)
+    }
+
+    /// Converts virtual seconds to a time on the client's clock.
+    fn nanoseconds(&self, seconds: f64) -> i64 {
+        nanoseconds(seconds * self.clock_rate as f64)
     }
 
     fn waits(&self) -> bool {
@@ -77,8 +76,8 @@ impl Handle {
 
 impl WorldLink {
     fn lock(&self) -> Result<Guard<'_>, Error> {
-        let world = lock(&self.world);
-        self.locked_ns.store(world.0.as_ref().ok_or_else(ended)?.client_clock_ns(), Ordering::Relaxed);
+        let world = lock(&self.host.0);
+        self.locked_ns.store(world.0.as_ref().ok_or_else(ended)?.host.client_clock_ns(), Ordering::Relaxed);
         Ok(Guard(world, self.client))
     }
 
@@ -99,14 +98,13 @@ impl WorldLink {
         self.with(|link, _| {
             for _ in 0..STEPS_PER_SLICE {
                 let venue = link.venue();
-                if let Some(violation) = venue.world.violation() {
-                    return Err(Error::System(format!("{VIOLATED}{violation}")));
-                }
+                check_invariants(venue)?;
                 if venue.is_alarm_due() {
                     self.has_alarm.store(true, Ordering::Relaxed);
                     break;
                 }
-                venue.step(true);
+                let recheck_ns = wait.recheck_ns(venue.client_clock_ns()).min(QUIET_INTERVAL_NS);
+                venue.step_until(venue.now_ns() + (recheck_ns / venue.clock_rate()).max(1));
                 let now_ns = venue.client_clock_ns();
                 if wait.check(link, now_ns)? {
                     return Ok(true);
@@ -121,20 +119,12 @@ impl WorldLink {
     }
 }
 
-const VIOLATED: &str = "the venue has violated an invariant: ";
-
-fn raise(error: Error) -> PyErr {
-    match error {
-        Error::System(text) if text.starts_with(VIOLATED) => Python::attach(|py| {
-            call_in_module(py, "seriatim.simulator", "InvariantViolation", (text,))
-                .map_or_else(|error| error, PyErr::from_value)
-        }),
-        error => real::raise(error),
-    }
-}
-
 impl Guard<'_> {
-    fn venue(&mut self) -> &mut ControlledWorld {
+    fn venue(&mut self) -> &mut dyn host::Host {
+        &mut *self.running().host
+    }
+
+    fn running(&mut self) -> &mut Running {
         self.0.0.as_mut().expect("the world has not ended")
     }
 }
@@ -143,7 +133,7 @@ impl Deref for Guard<'_> {
     type Target = SimulatedLink;
 
     fn deref(&self) -> &SimulatedLink {
-        self.0.0.as_ref().expect("the world has not ended").link(self.1)
+        self.0.0.as_ref().expect("the world has not ended").host.link(self.1)
     }
 }
 
@@ -160,17 +150,14 @@ pub struct Link(Arc<Handle>);
 #[pymethods]
 impl Link {
     #[new]
-    fn new(venue: &Venue, client: usize, on_alarm: Py<PyAny>) -> PyResult<Self> {
-        let timeout_ns =
-            venue.with(|venue| (client < venue.clients()).then(|| venue.link(client).config().timeout_ns))?;
-        let timeout_ns = timeout_ns.ok_or_else(|| PyValueError::new_err("no such client; use venue.client()"))?;
-        let link = WorldLink {
-            world: Arc::clone(&venue.world),
-            client,
-            locked_ns: AtomicI64::new(0),
-            has_alarm: false.into(),
-        };
-        Ok(Self(Arc::new(Handle { link, timeout_ns, on_alarm })))
+    fn new(host: &Host, client: usize, on_alarm: Py<PyAny>) -> PyResult<Self> {
+        let settings = host.with(|Running { host, .. }| {
+            (client < host.clients()).then(|| (host.link(client).config().timeout_ns, host.clock_rate()))
+        })?;
+        let (timeout_ns, clock_rate) =
+            settings.ok_or_else(|| PyValueError::new_err("no such client; use venue.client()"))?;
+        let link = WorldLink { host: host.share(), client, locked_ns: AtomicI64::new(0), has_alarm: false.into() };
+        Ok(Self(Arc::new(Handle { link, timeout_ns, clock_rate, on_alarm })))
     }
 
     fn open(&self) -> PyResult<bool> {
@@ -179,6 +166,7 @@ impl Link {
 
     fn close(&self) -> PyResult<()> {
         self.0.with(|link, _| {
+            link.running().poller.disarm(self.0.link.client);
             link.close();
             Ok(())
         })
@@ -188,6 +176,28 @@ impl Link {
         let (claim, last_event) = (claim.try_into()?, last_event.map(|(number, epoch)| LastEvent { number, epoch }));
         let slot = self.0.with(|link, _| Ok(link.venue().add_session(self.0.link.client, claim, last_event)))?;
         Ok(Session::new(&self.0, slot))
+    }
+
+    fn fileno(&self) -> i64 {
+        FIRST_CLIENT + self.0.link.client as i64
+    }
+
+    fn clear(&self) -> PyResult<()> {
+        self.0.link.host.with(|it| it.poller.disarm(self.0.link.client))
+    }
+
+    fn arm(&self, requests: Vec<PyRef<Request>>) -> PyResult<bool> {
+        self.0.with(|link, now_ns| {
+            let timeouts_ns = requests.iter().filter_map(|request| Some(request.wait?.recheck_ns(now_ns)));
+            let Running { host, poller } = link.running();
+            poller.arm(&mut **host, self.0.link.client, timeouts_ns.min().unwrap_or(i64::MAX));
+            Ok(true)
+        })
+    }
+
+    #[getter]
+    fn is_connected(&self) -> PyResult<bool> {
+        self.0.with(|link, _| Ok(link.is_connected()))
     }
 
     #[getter]

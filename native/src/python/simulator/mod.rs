@@ -1,5 +1,6 @@
 //! `seriatim._core.simulator`: complete runs, and venues whose clients the caller drives.
 
+mod host;
 mod link;
 mod venue;
 
@@ -14,6 +15,8 @@ use std::sync::Mutex;
 
 #[pymodule(submodule)]
 pub mod simulator {
+    #[pymodule_export]
+    use super::host::Host;
     #[pymodule_export]
     use super::link::Link;
     #[pymodule_export]
@@ -30,8 +33,8 @@ struct Owned<T>(T);
 
 // SAFETY: a world's reference counts are reachable only through it, so they move with it.
 unsafe impl Send for Owned<::simulator::run::Run> {}
-// SAFETY: a controlled world's reference counts, including those of its links, are reachable only through it.
-unsafe impl Send for Owned<Option<::simulator::world::controlled::ControlledWorld>> {}
+// SAFETY: a host's reference counts, including those of its links, are reachable only through it.
+unsafe impl Send for Owned<Option<host::Running>> {}
 
 /// The fields of `seriatim.simulator.Simulation`.
 #[derive(FromPyObject)]

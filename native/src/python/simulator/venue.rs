@@ -1,43 +1,31 @@
 //! A simulated venue: its time, its faults and its log.
 
-use super::{Outcome, Owned, Simulation, outcome};
-use crate::engine::orders::LiveOrderRow;
-use crate::python::buffer::{bytes_of, row_bytes};
-use crate::python::call::{catch_panic, lock};
-use crate::python::error::{exception, native_error};
+use super::host::Host;
+use super::{Outcome, Simulation, outcome};
+use crate::python::buffer::bytes_of;
 use crate::sequencer::replica::State;
-use client::error::Error;
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
-use pyo3::types::PyByteArray;
+use simulator::host::Host as _;
 use simulator::servers::cluster::hold::HeldFault;
 use simulator::timeline::Entry;
 use simulator::world::WorldConfig;
 use simulator::world::controlled::{Alarm, ControlledWorld};
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex};
-
-/// The simulated world; `None` once the venue is closed. No Python code runs while the mutex is held.
-pub(super) type SharedWorld = Arc<Mutex<Owned<Option<ControlledWorld>>>>;
 
 /// Virtual time, kind, client or member, number and data.
 type TimelineEntry = (i64, &'static str, usize, u64, Vec<u8>);
 
-#[pyclass(frozen, module = "seriatim._core.simulator")]
+#[pyclass(frozen, extends = Host, module = "seriatim._core.simulator")]
 pub struct Venue {
     config: WorldConfig,
-    pub(super) world: SharedWorld,
-}
-
-pub(super) fn ended() -> Error {
-    Error::System("this venue has ended; use it and its clients only inside its `with` block".into())
+    host: Host,
 }
 
 impl Venue {
     /// Runs `work` on the world, and turns its panic into an error.
     pub(super) fn with<T>(&self, work: impl FnOnce(&mut ControlledWorld) -> T) -> PyResult<T> {
-        let result = catch_panic(|| Ok(lock(&self.world).0.as_mut().map(work))).map_err(native_error)?;
-        result.ok_or_else(|| exception("SeriatimError", (ended().to_string(),)))
+        self.host.with_as(work)
     }
 
     /// Returns the index of the member with this id.
@@ -54,14 +42,11 @@ impl Venue {
 #[pymethods]
 impl Venue {
     #[new]
-    fn new(simulation: Simulation, selection: Option<Vec<u64>>) -> PyResult<Self> {
+    fn new(simulation: Simulation, selection: Option<Vec<u64>>) -> PyResult<PyClassInitializer<Self>> {
         let config = simulation.config()?;
         let world = ControlledWorld::new(config, selection.map(BTreeSet::from_iter));
-        Ok(Self { config, world: Arc::new(Mutex::new(Owned(Some(world)))) })
-    }
-
-    fn close(&self) {
-        lock(&self.world).0 = None;
+        let host = Host::new(Box::new(world));
+        Ok(PyClassInitializer::from(host.share()).add_subclass(Self { config, host }))
     }
 
     fn step(&self, py: Python, steps: u64, has_faults: bool) -> PyResult<u64> {
@@ -148,18 +133,6 @@ impl Venue {
         self.with(ControlledWorld::random)
     }
 
-    fn add_client(&self, has_fallback: bool, timeout_s: f64) -> PyResult<usize> {
-        self.with(|venue| venue.add_client(has_fallback, super::link::nanoseconds(timeout_s)))
-    }
-
-    fn now_ns(&self) -> PyResult<i64> {
-        self.with(|venue| venue.world.now_ns())
-    }
-
-    fn violation(&self) -> PyResult<Option<String>> {
-        self.with(|venue| venue.world.violation().map(str::to_owned))
-    }
-
     fn unsettled(&self) -> PyResult<Option<String>> {
         self.with(|venue| (!venue.world.is_settled()).then(|| venue.world.unsettled()))
     }
@@ -170,27 +143,6 @@ impl Venue {
 
     fn outcome(&self) -> PyResult<Outcome> {
         self.with(|venue| outcome(&self.config, venue.world.report(), venue.world.violation().map(str::to_owned)))
-    }
-
-    fn blocks(&self, skipped: usize) -> PyResult<Vec<Vec<u8>>> {
-        self.with(|venue| venue.blocks().get(skipped..).unwrap_or_default().to_vec())
-    }
-
-    fn has_recorder(&self) -> PyResult<bool> {
-        self.with(|venue| venue.recorder().is_some())
-    }
-
-    fn orders<'py>(&self, py: Python<'py>, session: u32) -> PyResult<(Bound<'py, PyByteArray>, u64)> {
-        let (rows, last_event) = self.with(|venue| {
-            let replica = venue.world.committed();
-            let values = venue.recorder().map(|log| log.traded_values(session)).unwrap_or_default();
-            let mut rows = Vec::from_iter(replica.engine().live_orders_of(session).map(LiveOrderRow::from));
-            for order in rows.iter_mut().filter(|order| order.filled > 0) {
-                order.average_price = values.get(&order.order_id).copied().unwrap_or(0) as f64 / order.filled as f64;
-            }
-            (rows, replica.sessions().get(session).map_or(0, |session| session.event_count))
-        })?;
-        Ok((row_bytes(py, &rows), last_event))
     }
 
     fn injected(&self) -> PyResult<Vec<(u64, &'static str)>> {

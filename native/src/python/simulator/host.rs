@@ -1,0 +1,134 @@
+//! The base class of the venues in virtual time: their clock, their clients and their log.
+
+use super::Owned;
+use crate::engine::orders::LiveOrderRow;
+use crate::python::buffer::row_bytes;
+use crate::python::call::{catch_panic, lock};
+use crate::python::callback::call_in_module;
+use crate::python::client::{self as real, nanoseconds};
+use crate::python::error::native_error;
+use client::error::Error;
+use pyo3::prelude::*;
+use pyo3::types::{PyByteArray, PyBytes};
+use simulator::host::{self, Poller};
+use std::any::Any;
+use std::sync::{Arc, Mutex};
+
+/// A wait returns after this many steps, so that Python's signal handlers can run.
+pub(super) const STEPS_PER_SLICE: usize = 1_000;
+const VIOLATED: &str = "the venue has violated an invariant: ";
+
+pub(super) struct Running {
+    pub host: Box<dyn host::Host>,
+    pub poller: Poller,
+}
+
+/// Holds `None` once the venue is closed. No Python code runs while the mutex is held.
+#[pyclass(frozen, subclass, module = "seriatim._core.simulator")]
+pub struct Host(pub(super) Arc<Mutex<Owned<Option<Running>>>>);
+
+pub(super) fn ended() -> Error {
+    Error::System("this venue has ended; use it and its clients only inside its `with` block".into())
+}
+
+pub(super) fn check_invariants(host: &dyn host::Host) -> Result<(), Error> {
+    host.violation().map_or(Ok(()), |violation| Err(Error::System(format!("{VIOLATED}{violation}"))))
+}
+
+pub(super) fn raise(error: Error) -> PyErr {
+    match error {
+        Error::System(text) if text.starts_with(VIOLATED) => Python::attach(|py| {
+            call_in_module(py, "seriatim.simulator", "InvariantViolation", (text,))
+                .map_or_else(|error| error, PyErr::from_value)
+        }),
+        error => real::raise(error),
+    }
+}
+
+impl Host {
+    pub(super) fn new(host: Box<dyn host::Host>) -> Self {
+        Self(Arc::new(Mutex::new(Owned(Some(Running { host, poller: Poller::default() })))))
+    }
+
+    /// Returns another handle of the same host.
+    pub(super) fn share(&self) -> Self {
+        Self(Arc::clone(&self.0))
+    }
+
+    /// Runs `work`, and turns its panic into an error.
+    pub(super) fn with<T>(&self, work: impl FnOnce(&mut Running) -> T) -> PyResult<T> {
+        catch_panic(|| Ok(lock(&self.0).0.as_mut().map(work))).map_err(native_error)?.ok_or_else(|| raise(ended()))
+    }
+
+    /// Like [`Host::with`], for the subclass that has created the host.
+    pub(super) fn with_as<H: host::Host, T>(&self, work: impl FnOnce(&mut H) -> T) -> PyResult<T> {
+        self.with(|it| work((&mut *it.host as &mut dyn Any).downcast_mut().expect("the subclass knows its host")))
+    }
+}
+
+#[pymethods]
+impl Host {
+    #[classattr]
+    const LOG: i64 = host::LOG;
+
+    fn close(&self) {
+        lock(&self.0).0 = None;
+    }
+
+    fn now_ns(&self) -> PyResult<i64> {
+        self.with(|it| it.host.now_ns())
+    }
+
+    fn violation(&self) -> PyResult<Option<String>> {
+        self.with(|it| it.host.violation().map(str::to_owned))
+    }
+
+    #[pyo3(signature = (has_fallback, timeout_s, reconnect_s = None))]
+    fn add_client(&self, has_fallback: bool, timeout_s: f64, reconnect_s: Option<f64>) -> PyResult<usize> {
+        self.with(|Running { host, .. }| {
+            let [timeout_ns, reconnect_ns] =
+                [timeout_s, reconnect_s.unwrap_or(timeout_s)].map(|it| nanoseconds(it * host.clock_rate() as f64));
+            host.add_client(has_fallback, timeout_ns, reconnect_ns)
+        })
+    }
+
+    fn poll(&self, until_ns: i64, blocks: Option<usize>) -> PyResult<(Vec<i64>, bool)> {
+        let result = self.with(|Running { host, poller }| {
+            let ready = poller.poll(&mut **host, until_ns, blocks, STEPS_PER_SLICE);
+            check_invariants(&**host).map(|()| (ready, host.is_alarm_due()))
+        });
+        result?.map_err(raise)
+    }
+
+    fn block_count(&self) -> PyResult<usize> {
+        self.with(|it| it.host.block_count())
+    }
+
+    #[pyo3(signature = (skipped, count_max = None))]
+    fn blocks<'py>(
+        &self,
+        py: Python<'py>,
+        skipped: usize,
+        count_max: Option<usize>,
+    ) -> PyResult<Vec<Bound<'py, PyBytes>>> {
+        // Creating bytes runs no Python code.
+        self.with(|Running { host, .. }| {
+            let indices = (skipped..host.block_count()).take(count_max.unwrap_or(usize::MAX));
+            indices.map(|index| PyBytes::new(py, host.block(index))).collect()
+        })
+    }
+
+    fn has_recorder(&self) -> PyResult<bool> {
+        self.with(|it| it.host.orders(0).is_some())
+    }
+
+    fn orders<'py>(&self, py: Python<'py>, session: u32) -> PyResult<Option<(Bound<'py, PyByteArray>, u64)>> {
+        let Some(found) = self.with(|it| it.host.orders(session))? else { return Ok(None) };
+        let mut rows = Vec::from_iter(found.orders.into_iter().map(LiveOrderRow::from));
+        for order in rows.iter_mut().filter(|order| order.filled > 0) {
+            let value = found.traded_values.get(&order.order_id).copied().unwrap_or(0);
+            order.average_price = value as f64 / order.filled as f64;
+        }
+        Ok(Some((row_bytes(py, &rows), found.last_event)))
+    }
+}
