@@ -139,6 +139,8 @@ __all__ = [
     "ReplaceOrder",
     "ReplaceOrderExtended",
     "Replaced",
+    "ReportExecution",
+    "ReportTrade",
     "Resend",
     "RiskScope",
     "Roles",
@@ -169,6 +171,7 @@ __all__ = [
     "TimeInForce",
     "TradeBroken",
     "TradeBusted",
+    "TradeKind",
     "Traded",
     "TradingPhase",
     "Triggered",
@@ -448,6 +451,7 @@ class CancelReason(IntEnum):
     AUCTION_ENDED = 12  # the auction has ended
     INSTRUMENT_DELISTED = 20  # the instrument has been delisted
     INSTRUMENT_AMENDED = 21  # the instrument's symbol, tick size or lot size has changed
+    EXECUTED = 22  # the quantity was executed in a reported trade
 
 
 class MassCancelResponse(IntEnum):
@@ -578,6 +582,16 @@ class MemberRole(IntEnum):
     FOLLOWER = 1
     CANDIDATE = 2
     LEADER = 3
+
+
+class TradeKind(IntEnum):
+    """Origin of a trade. All kinds but Matched are reported trades."""
+
+    MATCHED = 0  # matched by this engine
+    HIDDEN = 1  # against an order that was not displayed
+    ICEBERG = 2  # against an iceberg, beyond its displayed quantity
+    AUCTION = 3  # in an auction or a cross
+    OTHER = 4
 
 
 class Command(Message, schema=SCHEMA, template_id=1, block_length=32):
@@ -2880,6 +2894,43 @@ class Publish(Message, schema=SCHEMA, template_id=140, block_length=12):
         self._build(reply_to, recipient, topic, payload)
 
 
+class ReportTrade(Message, schema=SCHEMA, template_id=141, block_length=23):
+    """Records a trade that was matched elsewhere. It has no parties and changes no order."""
+
+    __slots__ = ()
+
+    last_px = Field(INT64, at=0, id=31)  # the nearest tick
+    last_qty = Field(INT64, at=8, id=32)  # In lots of the instrument.
+    instrument = Field(UINT32, at=16, id=48)
+    aggressor = Field(Enumeration(OptionalSide, UINT8), at=20, id=2446)  # Both if there is none, or it is unknown
+    kind = Field(Enumeration(TradeKind, UINT8), at=21, id=10474)  # any but Matched
+    price_offset = Field(INT8, at=22, id=10475)  # the exact price minus lastPx, in hundredths of a tick from -50 to 50
+
+    def __init__(
+        self,
+        *,
+        last_px: int,
+        last_qty: int,
+        instrument: int,
+        aggressor: OptionalSide,
+        kind: TradeKind,
+        price_offset: int,
+    ) -> None:
+        self._build(last_px, last_qty, instrument, aggressor, kind, price_offset)
+
+
+class ReportExecution(Message, schema=SCHEMA, template_id=142, block_length=16):
+    """A ReduceOrder with the reason Executed. It adds no volume; ReportTrade does."""
+
+    __slots__ = ()
+
+    orig_cl_ord_id = Field(UINT64, at=0, id=41)  # Assigned by the client; unique among the session's live orders.
+    quantity = Field(INT64, at=8, id=32)  # quantity to remove
+
+    def __init__(self, *, orig_cl_ord_id: int, quantity: int) -> None:
+        self._build(orig_cl_ord_id, quantity)
+
+
 class FixSessionsRequest(Message, schema=SCHEMA, template_id=150, block_length=56):
     """Requests the FIX sessions that the user may log on to. Sent in response to the replay service's Challenge."""
 
@@ -3055,6 +3106,8 @@ TEMPLATES: Mapping[int, type[Message]] = {
     SetCalendar.TEMPLATE_ID: SetCalendar,
     AssignCalendar.TEMPLATE_ID: AssignCalendar,
     Publish.TEMPLATE_ID: Publish,
+    ReportTrade.TEMPLATE_ID: ReportTrade,
+    ReportExecution.TEMPLATE_ID: ReportExecution,
     FixSessionsRequest.TEMPLATE_ID: FixSessionsRequest,
     StateQuery.TEMPLATE_ID: StateQuery,
     StateReport.TEMPLATE_ID: StateReport,

@@ -501,6 +501,18 @@
     <sbe:message name="DelistInstrument" id="118" sinceVersion="6" description="Closes an instrument permanently, cancels its orders and frees its symbol.">
         <field name="instrument" id="48" type="InstrumentId"/>
     </sbe:message>
+    <sbe:message name="ReportTrade" id="141" sinceVersion="7" description="Records a trade that was matched elsewhere. It has no parties and changes no order.">
+        <field name="lastPx" id="31" type="PriceTicks" description="the nearest tick"/>
+        <field name="lastQty" id="32" type="QuantityLots"/>
+        <field name="instrument" id="48" type="InstrumentId"/>
+        <field name="aggressor" id="2446" type="OptionalSide" description="Both if there is none, or it is unknown"/>
+        <field name="kind" id="10474" type="TradeKind" description="any but Matched"/>
+        <field name="priceOffset" id="10475" type="int8" description="the exact price minus lastPx, in hundredths of a tick from -50 to 50"/>
+    </sbe:message>
+    <sbe:message name="ReportExecution" id="142" sinceVersion="7" description="A ReduceOrder with the reason Executed. It adds no volume; ReportTrade does.">
+        <field name="origClOrdId" id="41" type="ClOrdId"/>
+        <field name="quantity" id="32" type="QuantityLots" description="quantity to remove"/>
+    </sbe:message>
     <sbe:message name="SetUserStatus" id="112" sinceVersion="6" description="Disables, enables, kills or releases a user in all of its sessions.">
         <field name="user" id="553" type="UserName" description="empty if session is given"/>
         <field name="session" id="10002" type="SessionId" description="instead of user: the session's tenant or, if it has none, its user; otherwise 0"/>

@@ -105,6 +105,13 @@
         <validValue name="Removed">2</validValue>
         <validValue name="Auction" description="traded in an uncross">4</validValue>
     </enum>
+    <enum name="TradeKind" encodingType="uint8" description="Origin of a trade. All kinds but Matched are reported trades.">
+        <validValue name="Matched" description="matched by this engine">0</validValue>
+        <validValue name="Hidden" description="against an order that was not displayed">1</validValue>
+        <validValue name="Iceberg" description="against an iceberg, beyond its displayed quantity">2</validValue>
+        <validValue name="Auction" description="in an auction or a cross">3</validValue>
+        <validValue name="Other">4</validValue>
+    </enum>
     <enum name="SelfTradePrevention" encodingType="uint8" description="FIX SelfMatchPreventionInstruction (2964): the action on a self-trade. The taker's value applies.">
         <validValue name="None" description="the orders trade">0</validValue>
         <validValue name="CancelNewest" description="the taker's remainder is cancelled">1</validValue>
@@ -224,6 +231,7 @@
         <validValue name="AuctionEnded" description="the auction has ended">12</validValue>
         <validValue name="InstrumentDelisted" description="the instrument has been delisted">20</validValue>
         <validValue name="InstrumentAmended" description="the instrument's symbol, tick size or lot size has changed">21</validValue>
+        <validValue name="Executed" description="the quantity was executed in a reported trade">22</validValue>
     </enum>
     <enum name="RefusalReason" encodingType="uint8" description="Reason for which the sequencer did not append a command to the log.">
         <validValue name="Gap" description="the command number is above the expected one; no number was consumed">1</validValue>

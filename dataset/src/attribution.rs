@@ -56,7 +56,7 @@ impl Attributor {
             use Event::*;
             let sides = match event {
                 Accepted(_) | AcceptedExtended(_) | Reduced(_) | Replaced(_) | Cancelled(_) => 1,
-                Filled(_) | TradeBusted(_) => 2,
+                Filled(_) | TradeBusted(_) if event.session() != 0 => 2,
                 _ => continue,
             };
             self.add_session(event.session());

@@ -144,8 +144,8 @@ impl ClientIds {
             Event::Refreshed(e) => self.get(e.order_id, e.cl_ord_id),
             Event::Cancelled(e) => self.remove(e.order_id, e.cl_ord_id),
             Event::Replaced(e) => return self.replace(e, body),
-            Event::Filled(e) => return self.fill(e),
-            Event::TradeBusted(e) => return self.bust(e, replica),
+            Event::Filled(e) if !e.is_reported() => return self.fill(e),
+            Event::TradeBusted(e) if !e.is_reported() => return self.bust(e, replica),
             _ => ClientId::Unknown,
         };
         [id, ClientId::Unknown]

@@ -70,6 +70,7 @@ named!(
     self_trade_prevention::SelfTradePrevention,
     side::Side,
     time_in_force::TimeInForce,
+    trade_kind::TradeKind,
     trading_phase::TradingPhase
 );
 
@@ -110,7 +111,7 @@ pub fn command_name(template: u16) -> &'static str {
         list_user_codec, define_instrument_codec, set_instrument_rules_codec, set_phase_codec, schedule_phase_codec,
         clear_schedule_codec, bust_trade_codec, set_limits_codec, set_position_codec, set_kill_switch_codec,
         draft_calendar_offset_codec, draft_calendar_phase_codec, set_calendar_codec, assign_calendar_codec,
-        amend_instrument_codec, delist_instrument_codec,
+        amend_instrument_codec, delist_instrument_codec, report_trade_codec, report_execution_codec,
         set_halt_codec, set_user_status_codec, change_setting_codec, publish_codec
     }
 }

@@ -1,5 +1,6 @@
 //! The totals of each instrument in a stream of events. Busted trades do not count.
 
+use engine::event::CancelReason;
 use engine::limits::TRADES_KEPT;
 use engine::order_state::trade_id;
 use engine::rows::EventRow;
@@ -11,7 +12,7 @@ use std::collections::{BTreeMap, VecDeque};
 pub struct Totals {
     /// Accepted orders.
     pub orders: u64,
-    /// Cancelled orders, for any reason.
+    /// Cancelled orders, for any reason but a reported execution.
     pub cancels: u64,
     /// Trades.
     pub trades: u64,
@@ -60,7 +61,9 @@ impl RunningTotals {
             accepted_codec::SBE_TEMPLATE_ID | accepted_extended_codec::SBE_TEMPLATE_ID => {
                 self.settled.entry(instrument).or_default().orders += 1
             }
-            cancelled_codec::SBE_TEMPLATE_ID => self.settled.entry(instrument).or_default().cancels += 1,
+            cancelled_codec::SBE_TEMPLATE_ID if row.reason != CancelReason::Executed as u8 => {
+                self.settled.entry(instrument).or_default().cancels += 1
+            }
             filled_codec::SBE_TEMPLATE_ID => {
                 if self.bustable.len() == TRADES_KEPT
                     && let Some(oldest) = self.bustable.pop_front()

@@ -6,6 +6,7 @@ use crate::identities::Identities;
 use crate::listings::{Listing, Listings};
 use crate::names::{Label, Named};
 use crate::scale::{Scale, ScaleError, stated_value};
+use engine::limits::OFFSETS_PER_TICK;
 use gateways::decimal::Decimal;
 use std::borrow::Cow;
 
@@ -42,6 +43,8 @@ pub trait Priced {
 pub enum Amount {
     /// Ticks or lots.
     Increments(i64),
+    /// Ticks and a reported trade's price offset. Digits of the offset that do not fit the column are dropped.
+    OffTick(i64, i8),
     /// A number that a gateway has not converted. It is null if it does not fit the column.
     Stated(Decimal),
 }
@@ -185,13 +188,18 @@ impl<R: Priced> Writer<'_, R> {
         let mut error = None;
         self.column(name, Type::Decimal, |column, rows, _, listings| {
             column.extend_fixed(rows, |row| {
-                let count = match amount(row)?.into() {
-                    Amount::Increments(count) => count,
+                let (count, offset) = match amount(row)?.into() {
+                    Amount::Increments(count) => (count, 0),
+                    Amount::OffTick(count, offset) => (count, offset),
                     Amount::Stated(number) => return stated_value(number, listings.decimals).map(i128::to_le_bytes),
                 };
                 let listing = listings.get(row.instrument()?)?;
                 match scale(listing).apply(count) {
-                    Ok(value) => return Some(value.to_le_bytes()),
+                    Ok(value) if offset == 0 => return Some(value.to_le_bytes()),
+                    Ok(value) => {
+                        let fraction = scale(listing).apply(offset.into()).unwrap_or(0) / i128::from(OFFSETS_PER_TICK);
+                        return Some((value + fraction).to_le_bytes());
+                    }
                     Err(ScaleError::TooManyDigits) if row.is_unchecked() => {}
                     Err(cause) => _ = error.get_or_insert_with(|| describe(cause, name, listing, listings.decimals)),
                 }

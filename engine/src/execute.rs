@@ -5,11 +5,11 @@ use crate::book::prefetcher::LOOKAHEAD;
 use crate::engine::Engine;
 use crate::logic::{
     GENERATIONS, GRACE_PERIODS, LIFE_CYCLES, LOGIC_VERSION, LOGIC_VERSION_MIN, ORDER_ADDRESSING, OWNERSHIP,
-    USER_STATUS, VENUE_CONTROLS,
+    REPORTED_TRADES, USER_STATUS, VENUE_CONTROLS,
 };
 use crate::protocol::command::{CancelOrder, Command, PrefetchHint};
 use crate::protocol::decode::{Rejection, decode, decode_cancel};
-use crate::protocol::event::{Event, RejectReason};
+use crate::protocol::event::{CancelReason, Event, RejectReason};
 use crate::protocol::limit_order::LimitOrder;
 use crate::protocol::rows::CommandRow;
 use crate::rules::CommandResult;
@@ -18,13 +18,15 @@ use crate::venue::grace_periods::GracePeriods;
 impl Engine {
     /// Starts an epoch under logic `version`, which clears all account and group assignments. Returns false, with no
     /// change, if the version is unknown or too old for the engine's state: users, tenants, user statuses, skipped ids,
-    /// calendars or retired instruments.
+    /// calendars, retired instruments or reported trades.
     pub fn set_logic_version(&mut self, version: u32) -> bool {
         let is_known = (LOGIC_VERSION_MIN..=LOGIC_VERSION).contains(&version);
         let supports_statuses = version >= USER_STATUS || self.statuses.is_empty() && !self.users.has_tenants();
         let supports_state = supports_statuses && (version >= GENERATIONS || self.trades.skipped.is_empty());
         let supports_state = supports_state && (version >= crate::logic::CALENDARS || self.calendars.is_empty());
         let supports_state = supports_state && (version >= LIFE_CYCLES || self.life_cycles.is_empty());
+        let supports_state =
+            supports_state && (version >= self.logic_version.min(REPORTED_TRADES) || !self.busts.has_reported());
         let is_allowed = is_known && supports_state && (version >= OWNERSHIP || self.users.sessions().is_empty());
         if is_allowed {
             self.reset_ownership(version);
@@ -129,7 +131,7 @@ impl Engine {
             _ if self.is_disabled_administrator(session, command) => Err(RejectReason::UserDisabled),
             Command::New(order) => self.new_order(session, order, events),
             Command::Cancel(cancel) => self.cancel(session, cancel, events),
-            Command::Reduce(reduce) => self.reduce(session, reduce, events),
+            Command::Reduce(reduce) => self.reduce(session, reduce, CancelReason::Requested, events),
             Command::Replace(replace) => self.replace(session, replace, events),
             Command::MassCancel(cancel) => self.mass_cancel(session, cancel, events),
             Command::DefineInstrument(terms) => self.define_instrument(session, terms, events),
@@ -140,6 +142,9 @@ impl Engine {
                 return self.reject(session, &Rejection::unknown(command.template()), events);
             }
             Command::AmendInstrument(_) | Command::DelistInstrument(_) if self.logic_version < LIFE_CYCLES => {
+                return self.reject(session, &Rejection::unknown(command.template()), events);
+            }
+            Command::ReportTrade(_) | Command::ReportExecution(_) if self.logic_version < REPORTED_TRADES => {
                 return self.reject(session, &Rejection::unknown(command.template()), events);
             }
             other if self.logic_version < VENUE_CONTROLS => {
@@ -223,6 +228,8 @@ impl Engine {
             Command::ClearSchedule(clear) => self.clear_schedule(session, clear, events),
             Command::Calendar(command) => self.apply_calendar_command(session, command, events),
             Command::BustTrade(bust) => self.bust_trade(bust, events),
+            Command::ReportTrade(report) => self.report_trade(session, report, events),
+            Command::ReportExecution(reduce) => self.reduce(session, reduce, CancelReason::Executed, events),
             Command::SetLimits(limits) => self.set_limits(session, limits, events),
             Command::SetPosition(position) => self.set_position(session, position, events),
             Command::SetKillSwitch(switch) => self.set_kill_switch(session, switch, events),

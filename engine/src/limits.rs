@@ -91,3 +91,6 @@ const _: () = assert!(
     "the quantities of all orders together fit an i64, so no level's sum overflows"
 );
 const _: () = assert!(ORDERS_MAX < u32::MAX / 4, "order, level and node slots fit a u32 below NONE");
+
+/// A reported trade's price offset counts this many parts of a tick: enough for four decimals with a tick of one cent.
+pub const OFFSETS_PER_TICK: i8 = 100;

@@ -2,6 +2,7 @@
 
 use crate::engine::Engine;
 use crate::limits::TRADES_KEPT;
+use crate::protocol::command::TradeKind;
 use crate::venue::busts::Trade;
 
 /// One of the last [`TRADES_KEPT`] trades, without its parties.
@@ -39,11 +40,20 @@ impl Engine {
     /// Returns the accounts of a trade's taker and maker, unless it is too old to be busted.
     #[inline]
     pub fn trade_accounts(&self, trade_id: u64) -> Option<[u32; 2]> {
-        let is_kept = self.trades.count_after(trade_id)? < TRADES_KEPT as u64;
-        is_kept.then(|| self.busts.trade(trade_id)).map(|trade| [trade.taker.account, trade.maker.account])
+        self.kept_trade(trade_id).map(|trade| [trade.taker.account, trade.maker.account])
     }
 
-    /// Returns the price of an instrument's last trade, even if that was busted.
+    /// Returns the kind and the price offset of a trade, unless it is too old to be busted.
+    pub fn trade_origin(&self, trade_id: u64) -> Option<(TradeKind, i8)> {
+        self.kept_trade(trade_id).map(|trade| (trade.kind, trade.price_offset))
+    }
+
+    #[inline]
+    fn kept_trade(&self, trade_id: u64) -> Option<&Trade> {
+        (self.trades.count_after(trade_id)? < TRADES_KEPT as u64).then(|| self.busts.trade(trade_id))
+    }
+
+    /// Returns the price of an instrument's last matched trade, even if that was busted.
     pub fn last_price(&self, instrument: u32) -> Option<i64> {
         self.trades.last_price(self.books.find(instrument)?)
     }

@@ -21,6 +21,7 @@ mod mass_cancel;
 mod orders;
 mod ownership;
 mod phases;
+mod reports;
 mod risk;
 mod schedule;
 mod session_end;

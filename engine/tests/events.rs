@@ -34,6 +34,8 @@ fn fill() -> Event {
         instrument: 7,
         taker_side: Side::Buy,
         auction: true,
+        kind: engine::command::TradeKind::Matched,
+        price_offset: 0,
         trade_id: 12,
     })
 }

@@ -15,7 +15,7 @@ use crate::message::{
     AUCTION, END_OF_EVENT, EventPosition, Indication, Message, OptionalSide, Side, Statistics, TradingPhase,
 };
 use engine::RecentTrade;
-use engine::command::OrdType;
+use engine::command::{OrdType, TradeKind};
 use engine::event::{Accepted, AcceptedExtended, Event, Fill, InstrumentDefined, Replaced, TradeBusted, Uncrossed};
 use messages::{amend_instrument_codec, delist_instrument_codec, set_instrument_rules_codec};
 use std::collections::BTreeMap;
@@ -205,7 +205,7 @@ impl Builder {
             (false, Side::Sell) => OptionalSide::Sell,
             (false, _) => OptionalSide::Buy,
         };
-        if !is_auction {
+        if !is_auction && !fill.is_reported() {
             let order = self.incoming.as_mut().filter(|order| order.order_id == fill.taker.order_id);
             let order = order.ok_or(BookError::Order)?;
             order.leaves = fill.taker.leaves;
@@ -215,10 +215,11 @@ impl Builder {
                 self.publish(instrument, Message::OrderDeleted { order_id })?;
             }
         }
-        self.position.flags = if is_auction { AUCTION } else { 0 };
+        let has_auction_flag = if fill.is_reported() { fill.kind == TradeKind::Auction } else { is_auction };
+        self.position.flags = if has_auction_flag { AUCTION } else { 0 };
         self.publish(fill.instrument, Message::Traded { trade_id, price, quantity, aggressor })?;
         for party in [&fill.taker, &fill.maker] {
-            if is_auction || party.order_id == fill.maker.order_id {
+            if !fill.is_reported() && (is_auction || party.order_id == fill.maker.order_id) {
                 self.publish_execution(party.order_id, trade_id, quantity, party.leaves, is_auction)?;
             }
         }

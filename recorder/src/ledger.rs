@@ -120,7 +120,7 @@ impl<G: GatewayState> Ledger<G> {
             return;
         }
         let trade = self.trades.binary_search_by_key(&trade_id, |trade| trade.trade_id).map(|at| self.trades[at]);
-        for event in [maker, taker] {
+        for event in [maker, taker].into_iter().filter(|event| event.session != 0) {
             let account =
                 trade.map_or(0, |trade| if event.side == Side::Buy as u8 { trade.buyer } else { trade.seller });
             self.receive(&event, frame).apply(&EventRow { account, ..event }, &[]);

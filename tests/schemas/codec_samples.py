@@ -255,6 +255,15 @@ SAMPLES: list[Message] = [
     bus.DraftCalendarPhase(date=9, weekday=2, second=60, phase=bus.TradingPhase.CLOSED),
     bus.SetCalendar(calendar="c" * 16, zone="z" * 48, entries=3),
     bus.AssignCalendar(instrument=7, calendar="c" * 16),
+    bus.ReportTrade(
+        last_px=58_562,
+        last_qty=40,
+        instrument=7,
+        aggressor=bus.OptionalSide.SELL,
+        kind=bus.TradeKind.HIDDEN,
+        price_offset=-50,
+    ),
+    bus.ReportExecution(orig_cl_ord_id=11, quantity=40),
     bus.SetUserStatus(user="desk", session=9, action=bus.UserAction.KILL),
     bus.EventRecord(
         index=77,

@@ -57,8 +57,8 @@ pub fn write_event(json: &mut Json, seq: u64, event: &Event) {
 fn filled<'a>(json: &'a mut Json, e: &Fill) -> &'a mut Json {
     let liquidity = if e.auction { Liquidity::Auction } else { Liquidity::Removed };
     members!(
-        json.value("Filled"), e; own = e.taker, contra = e.maker, price, quantity, instrument,
-        side = Name(e.taker_side), liquidity = Name(liquidity), trade_id
+        json.value("Filled"), e; own = e.taker, contra = (!e.is_reported()).then_some(e.maker), price, quantity,
+        instrument, side = Name(e.taker_side), liquidity = Name(liquidity), trade_id
     )
 }
 
@@ -76,8 +76,8 @@ fn accepted_extended<'a>(json: &'a mut Json, e: &AcceptedExtended) -> &'a mut Js
 
 fn busted<'a>(json: &'a mut Json, e: &TradeBusted) -> &'a mut Json {
     members!(
-        json.value("TradeBusted"), e; trade_id, own = e.first, contra = e.second, price, quantity, instrument,
-        side = Name(e.first_side)
+        json.value("TradeBusted"), e; trade_id, own = e.first, contra = (!e.is_reported()).then_some(e.second), price,
+        quantity, instrument, side = Name(e.first_side)
     )
 }
 

@@ -89,6 +89,7 @@ impl Table for Commands {
         for event in events {
             self.ids.apply(event, command.body, replica);
             match event {
+                Event::Filled(fill) if fill.is_reported() => {}
                 Event::Filled(fill) => _ = [&fill.taker, &fill.maker].map(|it| self.orders.fill(it, fill.quantity)),
                 _ => _ = self.orders.apply(event),
             }
@@ -118,7 +119,8 @@ impl Table for Commands {
     }
 }
 
-/// Returns the instrument of a command that is not about one order, and the filter of a mass cancel.
+/// Returns the instrument of a command that is not about one order, the filter of a mass cancel, and the terms of a
+/// reported trade.
 fn scope_of(command: &CommandFrame, replica: &Replica) -> Order {
     let mut scope = Order::unknown(command.session, 0);
     let is_decodable = reject_reason(replica) != Some(RejectReason::Skipped);
@@ -126,6 +128,11 @@ fn scope_of(command: &CommandFrame, replica: &Replica) -> Order {
         Some(Ok(Command::MassCancel(filter))) => {
             (scope.side, scope.account) = (Side::from(u8::from(filter.side)), filter.account);
             filter.instrument
+        }
+        Some(Ok(Command::ReportTrade(report))) => {
+            scope.side = Side::from(u8::from(report.aggressor));
+            (scope.price, scope.quantity) = (Some(report.price).into(), Some(report.quantity).into());
+            Some(report.instrument)
         }
         Some(Ok(Command::DefineInstrument(instrument))) => Some(instrument.id),
         Some(Ok(Command::AmendInstrument(amend))) => Some(amend.instrument),

@@ -239,8 +239,10 @@ impl Table for OrderEvents {
             let (ids, fix) = (self.ids.apply(event, command.body, replica), self.fix.apply(event, command.body));
             let out = &mut EventRows { frame, replica, index, fix, rows };
             match event {
-                Event::Filled(fill) => out.push_both("filled", self.fill(fill), ids),
-                Event::TradeBusted(bust) => out.push_both("busted", self.bust(bust, replica), ids),
+                Event::Filled(fill) if !fill.is_reported() => out.push_both("filled", self.fill(fill), ids),
+                Event::TradeBusted(bust) if !bust.is_reported() => {
+                    out.push_both("busted", self.bust(bust, replica), ids)
+                }
                 Event::Rejected(rejected) => {
                     if let Some((request, reason)) = Request::of(command, replica).zip(rejected.reason.label()) {
                         self.reject(request, reason.as_str(), None, out);

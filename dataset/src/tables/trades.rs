@@ -1,9 +1,10 @@
 //! The table `trades`.
 
 use crate::client_ids::{ClientId, ClientIds};
+use crate::names::Named;
 use crate::tables::{Table, event_number};
-use crate::writer::{Priced, Writer};
-use engine::command::Side;
+use crate::writer::{Amount, Priced, Writer};
+use engine::command::{Side, TradeKind};
 use engine::event::Event;
 use sequencer::log::frame::SequencedFrame;
 use sequencer::replica::Replica;
@@ -17,12 +18,22 @@ pub struct Row {
     event: u32,
     instrument: u32,
     aggressor: Side,
+    kind: TradeKind,
+    price_offset: i8,
     /// The index of the buyer in the arrays, which have the taker first.
     buyer: u8,
     order_ids: [u64; 2],
     sessions: [u32; 2],
     accounts: Option<[u32; 2]>,
     ids: [ClientId; 2],
+}
+
+impl Row {
+    /// Returns the index of the buyer or the seller in the arrays; `None` for a reported trade.
+    #[inline]
+    fn party(&self, is_seller: u8) -> Option<usize> {
+        (self.kind == TradeKind::Matched).then_some(usize::from((self.buyer ^ is_seller) & 1))
+    }
 }
 
 impl Priced for Row {
@@ -51,7 +62,7 @@ impl Table for Trades {
             macro_rules! row {
                 (
                     $trade:ident, $taker:ident, $maker:ident, $side:ident,
-                    $quantity:expr, $aggressor:expr, $accounts:expr
+                    $quantity:expr, $aggressor:expr, $accounts:expr, $origin:ident
                 ) => {
                     Row {
                         seq: frame.seq,
@@ -62,6 +73,8 @@ impl Table for Trades {
                         event: event_number(index, false),
                         instrument: $trade.instrument,
                         aggressor: $aggressor,
+                        kind: $origin.0,
+                        price_offset: $origin.1,
                         buyer: ($trade.$side != Side::Buy).into(),
                         order_ids: [$trade.$taker.order_id, $trade.$maker.order_id],
                         sessions: [$trade.$taker.session, $trade.$maker.session],
@@ -74,11 +87,13 @@ impl Table for Trades {
                 Event::Filled(fill) => {
                     let aggressor = if fill.auction { Side::NullVal } else { fill.taker_side };
                     let accounts = Some([fill.taker.account, fill.maker.account]);
-                    rows.push(row!(fill, taker, maker, taker_side, fill.quantity, aggressor, accounts));
+                    let origin = (fill.kind, fill.price_offset);
+                    rows.push(row!(fill, taker, maker, taker_side, fill.quantity, aggressor, accounts, origin));
                 }
                 Event::TradeBusted(bust) => {
                     let accounts = replica.engine().trade_accounts(bust.trade_id);
-                    rows.push(row!(bust, first, second, first_side, -bust.quantity, Side::NullVal, accounts));
+                    let origin = replica.engine().trade_origin(bust.trade_id).expect("a busted trade is recent");
+                    rows.push(row!(bust, first, second, first_side, -bust.quantity, Side::NullVal, accounts, origin));
                 }
                 _ if is_all_numeric => {}
                 _ => _ = self.ids.apply(event, body, replica),
@@ -92,20 +107,21 @@ impl Table for Trades {
         out.time("time", |row| row.time_ns);
         out.u64("trade_id", |row| row.trade_id);
         out.instrument(|_| None);
-        out.price("price", |row| Some(row.price));
+        out.price("price", |row| Some(Amount::OffTick(row.price, row.price_offset)));
         out.quantity("quantity", |row| Some(row.quantity));
         out.name("aggressor", |row| row.aggressor);
         macro_rules! party {
             ($prefix:literal, $is_seller:literal) => {
-                let party = |row: &Row| usize::from((row.buyer ^ $is_seller) & 1);
-                out.u64(concat!($prefix, "order_id"), |row| row.order_ids[party(row)]);
-                out.client_id(concat!($prefix, "client_order_id"), |row| &row.ids[party(row)]);
+                let party = |row: &Row| row.party($is_seller);
+                out.u64(concat!($prefix, "order_id"), |row| Some(row.order_ids[party(row)?]));
+                out.client_id(concat!($prefix, "client_order_id"), |row| &row.ids[party(row).unwrap_or(0)]);
                 let names = [concat!($prefix, "session"), concat!($prefix, "user"), concat!($prefix, "session_name")];
-                out.session(names, |row| Some(row.sessions[party(row)]));
-                out.u32(concat!($prefix, "account"), |row| row.accounts.as_ref().map(|accounts| accounts[party(row)]));
+                out.session(names, |row| Some(row.sessions[party(row)?]));
+                out.u32(concat!($prefix, "account"), |row| Some(row.accounts?[party(row)?]));
             };
         }
         party!("buy_", 0);
         party!("sell_", 1);
+        out.label("reported", |row| if row.kind == TradeKind::Matched { None } else { row.kind.label() });
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::book::ladder::side_of;
 use crate::book::orders::{BLANK, Order};
-use crate::protocol::command::SelfTradePrevention;
+use crate::protocol::command::{SelfTradePrevention, TradeKind};
 use crate::protocol::event::{Fill, Party};
 
 /// A new, replaced or triggered order while it is being matched.
@@ -66,6 +66,8 @@ impl Taker {
             instrument,
             taker_side: side_of(self.ladder),
             auction: false,
+            kind: TradeKind::Matched,
+            price_offset: 0,
             trade_id: 0, // assigned by the reporter
         }
     }

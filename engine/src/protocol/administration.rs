@@ -1,6 +1,8 @@
 //! Administrative commands and session settings.
 
 use crate::protocol::optional::Optional;
+use messages::optional_side::OptionalSide;
+pub use messages::trade_kind::TradeKind;
 pub use messages::user_action::UserAction;
 pub use messages::{cancel_on::CancelOn, risk_scope::RiskScope, session_end::SessionEnd, trading_phase::TradingPhase};
 
@@ -86,6 +88,23 @@ pub struct ClearSchedule {
 pub struct BustTrade {
     /// Trade id from the fill.
     pub trade_id: u64,
+}
+
+/// Records a trade that was matched elsewhere.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ReportTrade {
+    /// Instrument id.
+    pub instrument: u32,
+    /// Price, to the nearest tick.
+    pub price: i64,
+    /// Quantity in lots.
+    pub quantity: i64,
+    /// Side of the incoming order; `Both` if there is none, or it is unknown.
+    pub aggressor: OptionalSide,
+    /// Any kind but `Matched`.
+    pub kind: TradeKind,
+    /// The exact price minus `price`, in hundredths of a tick from -50 to 50.
+    pub price_offset: i8,
 }
 
 /// Replaces all risk limits of a session or an account. An absent value disables that limit.

@@ -8,8 +8,8 @@ use messages::{
     amend_instrument_codec, bust_trade_codec, cancel_order_codec, cancel_order_extended_codec, clear_schedule_codec,
     configure_session_codec, define_instrument_codec, delist_instrument_codec, drop_copy_codec, mass_cancel_codec,
     new_order_codec, new_order_extended_codec, reduce_order_codec, replace_order_codec, replace_order_extended_codec,
-    schedule_phase_codec, set_halt_codec, set_instrument_rules_codec, set_kill_switch_codec, set_limits_codec,
-    set_phase_codec, set_position_codec, set_user_status_codec,
+    report_execution_codec, report_trade_codec, schedule_phase_codec, set_halt_codec, set_instrument_rules_codec,
+    set_kill_switch_codec, set_limits_codec, set_phase_codec, set_position_codec, set_user_status_codec,
 };
 pub use messages::{
     exec_inst::ExecInst, optional_side::OptionalSide, ord_type::OrdType, self_trade_prevention::SelfTradePrevention,
@@ -59,6 +59,10 @@ pub enum Command {
     Calendar(CalendarCommand),
     /// Voids a trade.
     BustTrade(BustTrade),
+    /// Records a trade that was matched elsewhere.
+    ReportTrade(ReportTrade),
+    /// Reduces a live order by its part in a reported trade.
+    ReportExecution(ReduceOrder),
     /// Sets the risk limits of a session or an account.
     SetLimits(SetLimits),
     /// Sets the position of a session or an account.
@@ -82,7 +86,7 @@ impl Command {
                 Some(PrefetchHint { terms, ..hint_for(order.cl_ord_id) })
             }
             Self::Cancel(cancel) => Some(hint_for(cancel.orig_cl_ord_id)),
-            Self::Reduce(reduce) => Some(hint_for(reduce.orig_cl_ord_id)),
+            Self::Reduce(reduce) | Self::ReportExecution(reduce) => Some(hint_for(reduce.orig_cl_ord_id)),
             Self::Replace(replace) => Some(hint_for(replace.orig_cl_ord_id)),
             Self::CancelExtended(order) | Self::ReplaceExtended(ExtendedReplace { order, .. }) => {
                 Some(hint_for(order.orig_cl_ord_id))
@@ -115,6 +119,8 @@ impl Command {
             Self::ClearSchedule(_) => clear_schedule_codec::SBE_TEMPLATE_ID,
             Self::Calendar(command) => command.template(),
             Self::BustTrade(_) => bust_trade_codec::SBE_TEMPLATE_ID,
+            Self::ReportTrade(_) => report_trade_codec::SBE_TEMPLATE_ID,
+            Self::ReportExecution(_) => report_execution_codec::SBE_TEMPLATE_ID,
             Self::SetLimits(_) => set_limits_codec::SBE_TEMPLATE_ID,
             Self::SetPosition(_) => set_position_codec::SBE_TEMPLATE_ID,
             Self::SetKillSwitch(_) => set_kill_switch_codec::SBE_TEMPLATE_ID,
@@ -128,7 +134,12 @@ impl Command {
         admin_templates.contains(&self.template())
             || matches!(
                 self,
-                Self::SetUserStatus(_) | Self::AmendInstrument(_) | Self::DelistInstrument(_) | Self::Calendar(_)
+                Self::SetUserStatus(_)
+                    | Self::AmendInstrument(_)
+                    | Self::DelistInstrument(_)
+                    | Self::Calendar(_)
+                    | Self::ReportTrade(_)
+                    | Self::ReportExecution(_)
             )
     }
 }

@@ -7,8 +7,8 @@ use messages::{
     cancel_order_extended_codec, clear_schedule_codec, configure_session_codec, define_instrument_codec,
     delist_instrument_codec, drop_copy_codec, mass_cancel_codec, message_header_codec, new_order_codec,
     new_order_extended_codec, reduce_order_codec, replace_order_codec, replace_order_extended_codec,
-    schedule_phase_codec, set_halt_codec, set_instrument_rules_codec, set_kill_switch_codec, set_limits_codec,
-    set_phase_codec, set_position_codec, set_user_status_codec,
+    report_execution_codec, report_trade_codec, schedule_phase_codec, set_halt_codec, set_instrument_rules_codec,
+    set_kill_switch_codec, set_limits_codec, set_phase_codec, set_position_codec, set_user_status_codec,
 };
 
 /// A message whose length has been checked.
@@ -201,6 +201,23 @@ impl<'a> Fields<'a> {
 
     pub fn bust_trade(&self) -> BustTrade {
         BustTrade { trade_id: wrap!(bust_trade_codec::BustTradeDecoder, self).trade_id() }
+    }
+
+    pub fn report_trade(&self) -> ReportTrade {
+        let message = wrap!(report_trade_codec::ReportTradeDecoder, self);
+        ReportTrade {
+            instrument: message.instrument(),
+            price: message.last_px(),
+            quantity: message.last_qty(),
+            aggressor: message.aggressor(),
+            kind: message.kind(),
+            price_offset: message.price_offset(),
+        }
+    }
+
+    pub fn report_execution(&self) -> ReduceOrder {
+        let message = wrap!(report_execution_codec::ReportExecutionDecoder, self);
+        ReduceOrder { orig_cl_ord_id: message.orig_cl_ord_id(), quantity: message.quantity() }
     }
 
     pub fn set_limits(&self) -> SetLimits {

@@ -1,6 +1,6 @@
 //! Decodes commands. Lengths are checked here, because the generated decoders trust them; values are validated later.
 
-use crate::logic::{HALTS, ORDER_ADDRESSING, VENUE_CONTROLS};
+use crate::logic::{HALTS, ORDER_ADDRESSING, REPORTED_TRADES, VENUE_CONTROLS};
 use crate::protocol::command::{CalendarCommand, CancelOrder, Command};
 use crate::protocol::command_fields::Fields;
 use crate::protocol::event::{RejectReason, Rejected};
@@ -9,9 +9,9 @@ use messages::{
     ReadBuf, SBE_SCHEMA_ID, amend_instrument_codec, bust_trade_codec, cancel_order_codec, cancel_order_extended_codec,
     clear_schedule_codec, configure_session_codec, define_instrument_codec, delist_instrument_codec, drop_copy_codec,
     mass_cancel_codec, message_header_codec, new_order_codec, new_order_extended_codec, reduce_order_codec,
-    replace_order_codec, replace_order_extended_codec, schedule_phase_codec, set_halt_codec,
-    set_instrument_rules_codec, set_kill_switch_codec, set_limits_codec, set_phase_codec, set_position_codec,
-    set_user_status_codec,
+    replace_order_codec, replace_order_extended_codec, report_execution_codec, report_trade_codec,
+    schedule_phase_codec, set_halt_codec, set_instrument_rules_codec, set_kill_switch_codec, set_limits_codec,
+    set_phase_codec, set_position_codec, set_user_status_codec,
 };
 
 /// Block length of `MassCancel` in schema versions 0 and 1, without an account.
@@ -115,6 +115,8 @@ fn decode_extended(template: u16, fields: &Fields) -> Command {
         schedule_phase_codec::SBE_TEMPLATE_ID => Command::SchedulePhase(fields.schedule_phase()),
         clear_schedule_codec::SBE_TEMPLATE_ID => Command::ClearSchedule(fields.clear_schedule()),
         bust_trade_codec::SBE_TEMPLATE_ID => Command::BustTrade(fields.bust_trade()),
+        report_trade_codec::SBE_TEMPLATE_ID => Command::ReportTrade(fields.report_trade()),
+        report_execution_codec::SBE_TEMPLATE_ID => Command::ReportExecution(fields.report_execution()),
         set_limits_codec::SBE_TEMPLATE_ID => Command::SetLimits(fields.set_limits()),
         set_position_codec::SBE_TEMPLATE_ID => Command::SetPosition(fields.set_position()),
         set_user_status_codec::SBE_TEMPLATE_ID => Command::SetUserStatus(fields.set_user_status()),
@@ -152,6 +154,10 @@ fn block_min(template: u16, logic_version: u32) -> Option<u16> {
         set_user_status_codec::SBE_TEMPLATE_ID => set_user_status_codec::SBE_BLOCK_LENGTH,
         amend_instrument_codec::SBE_TEMPLATE_ID => amend_instrument_codec::SBE_BLOCK_LENGTH,
         delist_instrument_codec::SBE_TEMPLATE_ID => delist_instrument_codec::SBE_BLOCK_LENGTH,
+        report_trade_codec::SBE_TEMPLATE_ID if logic_version >= REPORTED_TRADES => report_trade_codec::SBE_BLOCK_LENGTH,
+        report_execution_codec::SBE_TEMPLATE_ID if logic_version >= REPORTED_TRADES => {
+            report_execution_codec::SBE_BLOCK_LENGTH
+        }
         _ => return CalendarCommand::block_length(template),
     })
 }

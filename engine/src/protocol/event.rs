@@ -3,7 +3,7 @@
 //! Each variant starts with its session, and `repr(C)` keeps it there, so that the session can be read without a
 //! branch.
 
-use crate::protocol::command::{Attributes, Instrument, OrdType, Side, TimeInForce, TradingPhase};
+use crate::protocol::command::{Attributes, Instrument, OrdType, Side, TimeInForce, TradeKind, TradingPhase};
 use crate::protocol::optional::Optional;
 pub use messages::{
     cancel_reason::CancelReason, mass_cancel_response::MassCancelResponse, reject_reason::RejectReason,
@@ -17,7 +17,7 @@ pub enum Event {
     Accepted(Accepted),
     /// A command was rejected and changed nothing.
     Rejected(Rejected),
-    /// Two orders traded.
+    /// Two orders traded, or a trade was reported.
     Filled(Fill),
     /// An order was reduced and kept its priority.
     Reduced(Reduced),
@@ -105,8 +105,20 @@ pub struct Fill {
     pub instrument: u32,
     /// Side of the taker.
     pub taker_side: Side,
-    /// True for an auction trade, in which the buyer counts as the taker.
+    /// True for an auction trade, or a reported one without an aggressor. The buyer then counts as the taker.
     pub auction: bool,
+    /// Origin of the trade. It is neither encoded nor hashed.
+    pub kind: TradeKind,
+    /// The exact price of a reported trade minus `price`, in hundredths of a tick. It is neither encoded nor hashed.
+    pub price_offset: i8,
+}
+
+impl Fill {
+    /// Returns true for a trade that was matched elsewhere. All fields of its parties are 0.
+    #[inline]
+    pub fn is_reported(&self) -> bool {
+        self.kind != TradeKind::Matched
+    }
 }
 
 /// One side of a trade.
@@ -325,6 +337,13 @@ pub struct TradeBusted {
     pub instrument: u32,
     /// The side of the first party's order.
     pub first_side: Side,
+}
+
+impl TradeBusted {
+    /// Returns true if the trade was a reported one. All fields of its parties are 0.
+    pub fn is_reported(&self) -> bool {
+        self.first.order_id == 0
+    }
 }
 
 /// One side of a busted trade.

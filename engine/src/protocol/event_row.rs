@@ -250,6 +250,7 @@ impl EventRow {
             side: fill.taker_side as u8,
             liquidity: if fill.auction { Liquidity::Auction } else { Liquidity::Removed } as u8,
             orig_cl_ord_id: fill.trade_id,
+            reason: fill.kind as u8,
             ..row
         }
     }

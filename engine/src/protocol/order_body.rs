@@ -1,4 +1,4 @@
-//! Encodes order commands as a client sends them.
+//! Encodes order commands and trade reports as a client sends them.
 
 use crate::message;
 use crate::protocol::command::{Command, ExtendedOrder, ExtendedReplace, OrderRef};
@@ -6,7 +6,7 @@ use crate::protocol::command::{Command, ExtendedOrder, ExtendedReplace, OrderRef
 /// Writes the command's SBE body, header included, to the front of `buffer` and returns its length.
 ///
 /// # Panics
-/// If the command is not an order command, or if `buffer` is shorter than the body;
+/// If the command is neither an order command nor a report, or if `buffer` is shorter than the body;
 /// [`crate::limits::COMMAND_BODY_BYTES_MAX`] is always enough.
 #[inline(always)]
 pub fn encode_order_command(command: &Command, buffer: &mut [u8]) -> usize {
@@ -32,6 +32,15 @@ pub fn encode_order_command(command: &Command, buffer: &mut [u8]) -> usize {
         }),
         Command::CancelExtended(order) => encode_cancel_extended(order, buffer),
         Command::ReplaceExtended(replace) => encode_replace_extended(replace, buffer),
+        Command::ReportTrade(report) => message!(report_trade_codec::ReportTradeEncoder, buffer, |message| {
+            message.last_px(report.price).last_qty(report.quantity).instrument(report.instrument);
+            message.aggressor(report.aggressor).kind(report.kind).price_offset(report.price_offset)
+        }),
+        Command::ReportExecution(reduce) => {
+            message!(report_execution_codec::ReportExecutionEncoder, buffer, |message| {
+                message.orig_cl_ord_id(reduce.orig_cl_ord_id).quantity(reduce.quantity)
+            })
+        }
         _ => unreachable!("not an order command"),
     }
 }

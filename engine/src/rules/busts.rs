@@ -10,7 +10,9 @@ impl Engine {
         let later_trades = self.trades.count_after(bust.trade_id).ok_or(RejectReason::UnknownTrade)?;
         let trade = self.busts.bust(bust.trade_id, later_trades).ok_or(RejectReason::UnknownTrade)?;
         let book = self.books.find(trade.instrument).expect("an instrument stays once it is defined");
-        self.risk.on_bust(&trade, book, &self.users);
+        if !trade.is_reported() {
+            self.risk.on_bust(&trade, book, &self.users);
+        }
         self.sink(events).emit(Event::TradeBusted(TradeBusted {
             trade_id: bust.trade_id,
             first: trade.taker.busted_party(),

@@ -40,15 +40,21 @@ impl Engine {
         books.cancel(slot, reason, &mut reporter);
     }
 
-    pub(crate) fn reduce(&mut self, session: u32, reduce: &ReduceOrder, events: &mut Vec<Event>) -> CommandResult {
+    pub(crate) fn reduce(
+        &mut self,
+        session: u32,
+        reduce: &ReduceOrder,
+        reason: CancelReason,
+        events: &mut Vec<Event>,
+    ) -> CommandResult {
         let slot = self.find(session, reduce.orig_cl_ord_id)?;
         check::quantity(reduce.quantity)?;
         if reduce.quantity >= self.books.orders[slot].leaves {
-            self.cancel_live(slot, CancelReason::Requested, events);
+            self.cancel_live(slot, reason, events);
             return Ok(());
         }
         let (books, mut reporter) = self.books_and_reporter(events);
-        books.reduce_live(slot, reduce.quantity, CancelReason::Requested, &mut reporter);
+        books.reduce_live(slot, reduce.quantity, reason, &mut reporter);
         Ok(())
     }
 

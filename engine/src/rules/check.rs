@@ -1,13 +1,13 @@
 //! Stateless validation of command values.
 
 use crate::limits::{
-    EXPONENT_MAX, GRACE_MAX_NS, ICEBERG_SLICES_MAX, INSTRUMENTS_MAX, PRICE_MAX_TICKS, QUANTITY_MAX_LOTS,
-    RATE_INTERVAL_MAX_NS, RATE_INTERVAL_MIN_NS,
+    EXPONENT_MAX, GRACE_MAX_NS, ICEBERG_SLICES_MAX, INSTRUMENTS_MAX, OFFSETS_PER_TICK, PRICE_MAX_TICKS,
+    QUANTITY_MAX_LOTS, RATE_INTERVAL_MAX_NS, RATE_INTERVAL_MIN_NS,
 };
 use crate::logic::{AUCTION_ORDERS, CONFIRMED_LOGONS, KEEP_GOOD_TILL, VENUE_CONTROLS};
 use crate::protocol::command::{
-    Attributes, CancelOn, ConfigureSession, Decimal, ExecInst, Instrument, NewOrder, Optional, OrdType, RiskScope,
-    SelfTradePrevention, SetInstrumentRules, SetLimits, Side, TimeInForce,
+    Attributes, CancelOn, ConfigureSession, Decimal, ExecInst, Instrument, NewOrder, Optional, OptionalSide, OrdType,
+    ReportTrade, RiskScope, SelfTradePrevention, SetInstrumentRules, SetLimits, Side, TimeInForce, TradeKind,
 };
 use crate::protocol::event::RejectReason;
 
@@ -135,6 +135,25 @@ pub fn is_auction_only(time_in_force: TimeInForce) -> bool {
 #[inline]
 pub fn is_resting_time_in_force(time_in_force: TimeInForce) -> bool {
     !matches!(time_in_force, TimeInForce::ImmediateOrCancel | TimeInForce::FillOrKill)
+}
+
+/// Validates a reported trade. The first invalid field determines the reject reason.
+pub fn reported_trade(report: &ReportTrade) -> CheckResult {
+    if report.aggressor == OptionalSide::NullVal {
+        return Err(RejectReason::InvalidSide);
+    }
+    trade_origin(report.kind, report.price_offset)?;
+    price(report.price)?;
+    quantity(report.quantity)
+}
+
+/// Validates the fields that only a reported trade has.
+pub fn trade_origin(kind: TradeKind, price_offset: i8) -> CheckResult {
+    match kind {
+        TradeKind::Matched | TradeKind::NullVal => Err(RejectReason::Malformed),
+        _ if price_offset.saturating_abs() > OFFSETS_PER_TICK / 2 => Err(RejectReason::InvalidPrice),
+        _ => Ok(()),
+    }
 }
 
 /// Validates an instrument definition.

@@ -3,9 +3,10 @@
 use super::{Reader, SnapshotError, Writer};
 use crate::engine::Engine;
 use crate::limits::TRADES_KEPT;
-use crate::protocol::command::Side;
+use crate::logic::REPORTED_TRADES;
+use crate::protocol::command::{Side, TradeKind};
 use crate::rules::check;
-use crate::venue::busts::{Trade, TradeSide};
+use crate::venue::busts::{NO_SIDE, Trade, TradeSide};
 
 impl Engine {
     pub(super) fn save_fills(&self, out: &mut Writer) {
@@ -23,6 +24,10 @@ impl Engine {
             out.u32(trade.instrument);
             out.u8(trade.taker_side as u8);
             out.flag(trade.busted);
+            if trade.is_reported() {
+                out.u8(trade.kind as u8);
+                out.u8(trade.price_offset as u8);
+            }
         }
     }
 
@@ -39,7 +44,23 @@ impl Engine {
             let taker_side = Side::from(reader.u8()?);
             reader.check(taker_side != Side::NullVal, "invalid side")?;
             let busted = reader.flag()?;
-            self.busts.restore(Trade { taker, maker, price, quantity, instrument, taker_side, busted });
+            let (mut kind, mut price_offset) = (TradeKind::Matched, 0);
+            if taker.order_id == 0 || maker.order_id == 0 {
+                reader.check([taker, maker] == [NO_SIDE; 2], "reported trade with a party")?;
+                (kind, price_offset) = (reader.u8()?.into(), reader.u8()? as i8);
+                reader.check(check::trade_origin(kind, price_offset).is_ok(), "invalid reported trade")?;
+            }
+            self.busts.restore(Trade {
+                taker,
+                maker,
+                price,
+                quantity,
+                instrument,
+                taker_side,
+                busted,
+                kind,
+                price_offset,
+            });
         }
         self.busts.finish_restore(count);
         Ok(())
@@ -47,7 +68,8 @@ impl Engine {
 
     fn load_trade_side(&self, reader: &mut Reader) -> Result<TradeSide, SnapshotError> {
         let order_id = reader.u64()?;
-        reader.check((1..=self.last_order_id).contains(&order_id), "unassigned order id")?;
+        let order_id_min = u64::from(self.logic_version < REPORTED_TRADES);
+        reader.check((order_id_min..=self.last_order_id).contains(&order_id), "unassigned order id")?;
         Ok(TradeSide { order_id, cl_ord_id: reader.u64()?, session: reader.u32()?, account: reader.u32()? })
     }
 }

@@ -1,7 +1,7 @@
 //! The most recent trades, kept so that they can be busted.
 
 use crate::limits::TRADES_KEPT;
-use crate::protocol::command::Side;
+use crate::protocol::command::{Side, TradeKind};
 use crate::protocol::event::{BustedParty, Fill, Party};
 use prefetch::prefetch;
 use std::collections::TryReserveError;
@@ -18,10 +18,19 @@ pub(crate) struct Trade {
     pub instrument: u32,
     pub taker_side: Side,
     pub busted: bool,
+    pub kind: TradeKind,
+    /// In hundredths of a tick.
+    pub price_offset: i8,
+}
+
+impl Trade {
+    pub(crate) fn is_reported(&self) -> bool {
+        self.kind != TradeKind::Matched
+    }
 }
 
 /// One side of a trade.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct TradeSide {
     pub order_id: u64,
     /// Client order id at the time of the trade.
@@ -35,7 +44,8 @@ const _: () = assert!(size_of::<Trade>() == 72, "every trade is written here on 
 /// Prefetch distance in trades. By the time the ring wraps around, an entry has left the cache.
 const PREFETCH_DISTANCE: u64 = 8;
 
-const NO_SIDE: TradeSide = TradeSide { order_id: 0, cl_ord_id: 0, session: 0, account: 0 };
+/// Either side of a reported trade.
+pub(crate) const NO_SIDE: TradeSide = TradeSide { order_id: 0, cl_ord_id: 0, session: 0, account: 0 };
 
 const NO_TRADE: Trade = Trade {
     taker: NO_SIDE,
@@ -45,6 +55,8 @@ const NO_TRADE: Trade = Trade {
     instrument: 0,
     taker_side: Side::NullVal,
     busted: false,
+    kind: TradeKind::Matched,
+    price_offset: 0,
 };
 
 /// A ring of bustable trades. Trade id n + 1 is at index n, modulo the capacity.
@@ -73,6 +85,8 @@ impl Busts {
             instrument: fill.instrument,
             taker_side: fill.taker_side,
             busted: false,
+            kind: fill.kind,
+            price_offset: fill.price_offset,
         };
         self.ring.get(index_of(fill.trade_id + PREFETCH_DISTANCE)).inspect(|entry| prefetch(*entry));
         match self.ring.get_mut(index_of(fill.trade_id)) {
@@ -99,6 +113,11 @@ impl Busts {
     /// Returns a trade that is still in the ring. `number` is its id or its ordinal; both map to the same slot.
     pub(crate) fn trade(&self, number: u64) -> &Trade {
         &self.ring[index_of(number)]
+    }
+
+    /// Returns true if the ring holds a reported trade.
+    pub(crate) fn has_reported(&self) -> bool {
+        self.ring.iter().any(Trade::is_reported)
     }
 
     /// Appends a trade from a snapshot, oldest first.

@@ -89,7 +89,18 @@ fn stop(order_id: u64, side: Side, quantity: i64, limit: Option<i64>) -> Event {
 fn fill(trade_id: u64, taker: (u64, i64), maker: (u64, i64), quantity: i64, price: i64, auction: bool) -> Event {
     let party = |(order_id, leaves)| Party { order_id, cl_ord_id: 7, leaves, session: 1, account: 0 };
     let (taker, maker) = (party(taker), party(maker));
-    Event::Filled(Fill { taker, maker, price, quantity, instrument: 1, taker_side: Side::Buy, auction, trade_id })
+    Event::Filled(Fill {
+        taker,
+        maker,
+        price,
+        quantity,
+        instrument: 1,
+        taker_side: Side::Buy,
+        auction,
+        trade_id,
+        kind: engine::command::TradeKind::Matched,
+        price_offset: 0,
+    })
 }
 
 fn refreshed(order_id: u64, shown: i64, leaves: i64) -> Event {

@@ -360,6 +360,13 @@ fn administration() -> Vec<Vector> {
         vector!(delist_instrument_codec::DelistInstrument, DelistInstrumentEncoder, DelistInstrumentDecoder, {
             instrument: 7,
         }),
+        vector!(report_trade_codec::ReportTrade, ReportTradeEncoder, ReportTradeDecoder, {
+            last_px: 58_562, last_qty: 40, instrument: 7, aggressor: OptionalSide::Sell,
+            kind: seriatim::trade_kind::TradeKind::Hidden, price_offset: -50,
+        }),
+        vector!(report_execution_codec::ReportExecution, ReportExecutionEncoder, ReportExecutionDecoder, {
+            orig_cl_ord_id: 11, quantity: 40,
+        }),
         vector!(set_user_status_codec::SetUserStatus, SetUserStatusEncoder, SetUserStatusDecoder, {
             user: b"desk\0\0\0\0\0\0\0\0\0\0\0\0", session: 9, action: seriatim::user_action::UserAction::Kill,
         }),

@@ -15,6 +15,7 @@ pub enum CancelReason {
     AuctionEnded = 0xc_u8,
     InstrumentDelisted = 0x14_u8,
     InstrumentAmended = 0x15_u8,
+    Executed = 0x16_u8,
     #[default]
     NullVal = 0xff_u8,
 }
@@ -36,6 +37,7 @@ impl From<u8> for CancelReason {
             0xc_u8 => Self::AuctionEnded,
             0x14_u8 => Self::InstrumentDelisted,
             0x15_u8 => Self::InstrumentAmended,
+            0x16_u8 => Self::Executed,
             _ => Self::NullVal,
         }
     }
@@ -58,6 +60,7 @@ impl From<CancelReason> for u8 {
             CancelReason::AuctionEnded => 0xc_u8,
             CancelReason::InstrumentDelisted => 0x14_u8,
             CancelReason::InstrumentAmended => 0x15_u8,
+            CancelReason::Executed => 0x16_u8,
             CancelReason::NullVal => 0xff_u8,
         }
     }
@@ -82,6 +85,7 @@ impl core::str::FromStr for CancelReason {
             "AuctionEnded" => Ok(Self::AuctionEnded),
             "InstrumentDelisted" => Ok(Self::InstrumentDelisted),
             "InstrumentAmended" => Ok(Self::InstrumentAmended),
+            "Executed" => Ok(Self::Executed),
             _ => Ok(Self::NullVal),
         }
     }
@@ -104,6 +108,7 @@ impl core::fmt::Display for CancelReason {
             Self::AuctionEnded => write!(f, "AuctionEnded"),
             Self::InstrumentDelisted => write!(f, "InstrumentDelisted"),
             Self::InstrumentAmended => write!(f, "InstrumentAmended"),
+            Self::Executed => write!(f, "Executed"),
             Self::NullVal => write!(f, "NullVal"),
         }
     }

@@ -89,6 +89,7 @@ pub fn cancel_text(reason: CancelReason) -> &'static str {
         CancelReason::InstrumentAmended => {
             "the instrument's symbol, tick size or lot size has changed"
         }
+        CancelReason::Executed => "the quantity was executed in a reported trade",
         CancelReason::NullVal => "",
     }
 }

@@ -2,13 +2,13 @@
 
 use crate::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader};
 use engine::command::CalendarCommand;
-use engine::logic::{CALENDARS, HALTS, LIFE_CYCLES, ORDER_ADDRESSING, USER_STATUS};
+use engine::logic::{CALENDARS, HALTS, LIFE_CYCLES, ORDER_ADDRESSING, REPORTED_TRADES, USER_STATUS};
 use messages::assigned_kind::AssignedKind;
 use messages::roles::Roles;
 use messages::{
     ReadBuf, amend_instrument_codec, cancel_order_extended_codec, define_instrument_codec, delist_instrument_codec,
-    drop_copy_codec, new_order_codec, open_session_codec, replace_order_extended_codec, set_halt_codec,
-    set_kill_switch_codec, set_user_status_codec,
+    drop_copy_codec, new_order_codec, open_session_codec, replace_order_extended_codec, report_execution_codec,
+    report_trade_codec, set_halt_codec, set_kill_switch_codec, set_user_status_codec,
 };
 
 /// The operator holds the venue's own key, and may do anything with any session.
@@ -100,6 +100,11 @@ pub fn is_allowed(roles: Roles, template: u16, logic_version: u32) -> bool {
         }
         amend_instrument_codec::SBE_TEMPLATE_ID | delist_instrument_codec::SBE_TEMPLATE_ID
             if logic_version >= LIFE_CYCLES =>
+        {
+            roles.get_administer()
+        }
+        report_trade_codec::SBE_TEMPLATE_ID | report_execution_codec::SBE_TEMPLATE_ID
+            if logic_version >= REPORTED_TRADES =>
         {
             roles.get_administer()
         }

@@ -1,0 +1,42 @@
+//! Trades that were matched elsewhere, such as the hidden and auction trades of an imported day.
+//!
+//! A reported trade is a fill without parties: no session receives it, but every reader of the log counts it. It has no
+//! effect on matching, so last prices, stops and positions are unchanged.
+
+use super::{CommandResult, check};
+use crate::engine::Engine;
+use crate::protocol::command::{OptionalSide, ReportTrade, Side};
+use crate::protocol::event::{Event, Fill, Party};
+use messages::report_trade_codec;
+
+const NO_PARTY: Party = Party { session: 0, account: 0, order_id: 0, cl_ord_id: 0, leaves: 0 };
+
+impl Engine {
+    #[cold]
+    pub(crate) fn report_trade(
+        &mut self,
+        session: u32,
+        report: &ReportTrade,
+        events: &mut Vec<Event>,
+    ) -> CommandResult {
+        let ReportTrade { instrument, price, quantity, aggressor, kind, price_offset } = *report;
+        self.listed_book(instrument)?;
+        check::reported_trade(report)?;
+        self.administered(session, report_trade_codec::SBE_TEMPLATE_ID, instrument, events);
+        let fill = Fill {
+            taker: NO_PARTY,
+            maker: NO_PARTY,
+            trade_id: self.trades.next_id(price),
+            price,
+            quantity,
+            instrument,
+            taker_side: if aggressor == OptionalSide::Sell { Side::Sell } else { Side::Buy },
+            auction: aggressor == OptionalSide::Both,
+            kind,
+            price_offset,
+        };
+        self.busts.record(&fill);
+        self.sink(events).emit(Event::Filled(fill));
+        Ok(())
+    }
+}
