@@ -54,7 +54,7 @@ class FailureDetector(Closeable):
         own = cluster.member(member_id)
         self._tls = tls_context(own.certificate, own.key, cluster.ca, is_server=False)
         self._member_id, self._suspect, self._prober = member_id, suspect, prober or Prober()
-        self._interval_ns = max(cluster.election_timeout_ns // PROBES_PER_ELECTION_TIMEOUT, PROBE_INTERVAL_MIN_NS)
+        self._interval_ns = probe_interval_ns(cluster.election_timeout_ns)
         self._stops: dict[tuple[int, str], threading.Event] = {}
         """The event that ends each thread, by its peer's id and address."""
         self._lock = threading.Lock()
@@ -116,6 +116,11 @@ class FailureDetector(Closeable):
         with self._lock:
             if not stop.is_set():
                 self._suspect(peer, silence_ns)
+
+
+def probe_interval_ns(election_timeout_ns: int) -> int:
+    """The interval between two probes of a leader."""
+    return max(election_timeout_ns // PROBES_PER_ELECTION_TIMEOUT, PROBE_INTERVAL_MIN_NS)
 
 
 def _is_udp_port_closed(family: int, address: tuple[str, int]) -> bool:

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from seriatim.simulator.venue import SimulatedVenue
 
 TIMEOUT_S = 12.0
-"""Timeout, in virtual seconds, for any wait and for the venue to settle."""
+"""Timeout, in virtual seconds, for any wait and for the venue to settle under fast timing."""
 STEPS_PER_POLL = 20
 YIELD_NS = 200_000_000
 """Time for which a logon with `yields` is retried: long enough for a node to notice that the other client is gone."""
@@ -29,11 +29,11 @@ YIELD_NS = 200_000_000
 class SimulatedLink:
     """Stands in for a client's `NativeLink`."""
 
-    def __init__(self, link: core.Link) -> None:
+    def __init__(self, link: core.Link, timeout_s: float, reconnect_s: float) -> None:
         self.core, self.open, self.close = link, link.open, link.close
         fallback = "simulated:1" if link.has_fallback else None
         ingress = "aeron:udp?endpoint=simulated:1"
-        self.config = ClientConfig(ingress=ingress, fallback=fallback, timeout_s=TIMEOUT_S, reconnect_s=TIMEOUT_S)
+        self.config = ClientConfig(ingress=ingress, fallback=fallback, timeout_s=timeout_s, reconnect_s=reconnect_s)
 
 
 class SimulatedClient(Client):
@@ -57,7 +57,7 @@ class SimulatedClient(Client):
     def _link_for(self, config: ClientConfig | None) -> NativeLink:  # noqa: ARG002
         venue = weakref.proxy(self.venue)  # the garbage collector cannot see a cycle through the native link
         link = core.Link(venue.native, self._index, lambda: venue._services.on_alarm())  # noqa: PLW0108
-        return cast("NativeLink", SimulatedLink(link))
+        return cast("NativeLink", SimulatedLink(link, venue._timing.timeout_s, venue._timing.reconnect_s))
 
     def _release_at_exit(self) -> bool:
         return True

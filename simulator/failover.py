@@ -122,8 +122,10 @@ class FailoverVenue(ABC):
     def _current_leader(self) -> int | None:
         """The member that serves clients in the newest term."""
 
-    @abstractmethod
-    def _subscribe(self, topics: tuple[str, ...], start: Start, events: bool) -> Subscription[Item]: ...
+    def _subscribe(self, topics: tuple[str, ...], start: Start, events: bool) -> Subscription[Item]:  # noqa: ARG002
+        raise ConfigError(
+            f"{type(self).__name__} has no subscriptions; override subscribe(), or use seriatim.subscribe"
+        )
 
     @abstractmethod
     def _inject(self, fault: MemberFault, member: int) -> None: ...

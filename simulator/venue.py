@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Iterable
 from numbers import Real
+from os import PathLike
 from typing import Self, SupportsIndex
 
 from seriatim._core import simulator as core
@@ -15,7 +16,8 @@ from seriatim.sequencer.replica import State, read_state
 from seriatim.simulator._log import SimulatedLog
 from seriatim.simulator._subscription import SimulatedSubscription
 from seriatim.simulator._timeline import Timeline
-from seriatim.simulator.client import STEPS_PER_POLL, TIMEOUT_S, SimulatedClient
+from seriatim.simulator._timing import read_timing
+from seriatim.simulator.client import STEPS_PER_POLL, SimulatedClient
 from seriatim.simulator.failover import FailoverVenue, MemberFault
 from seriatim.simulator.receiver import SimulatedReceiver
 from seriatim.simulator.services._scheduler import SERVICE_FAULTS, ServiceScheduler
@@ -41,8 +43,8 @@ DEFAULT_CLUSTER_FAULTS = (
     *("torn-write", "clock-skew"),
 )
 """A cluster's default faults. They stop no member permanently, so a majority remains when the test kills one."""
-SKIP_NS_MIN = 500_000_000
-"""Shorter idle periods are simulated step by step. It also exceeds every seeded fault and takeover."""
+POLL_NS = 1_000_000
+"""Under production timing, the longest time between two checks of a condition."""
 ADVANCE_S_MAX = 31 * 86_400
 """A single node logs two ticks per skipped minute, and the log is in memory."""
 
@@ -54,6 +56,10 @@ class InvariantViolation(SeriatimError):
 class SimulatedVenue(FailoverVenue):
     """One node, or a cluster of 3 or 5 `nodes`, with its clients, under faults chosen by the seed. Use it as a context
     manager; after it exits, every call on it or its clients raises SeriatimError.
+
+    With `timing="fast"`, timeouts and outages last milliseconds. With `"production"` they last as long as on real
+    processes with the default settings. The path of a cluster file selects production timing with that file's timeouts
+    and, unless `nodes` is given, its number of members.
 
     `durability` is by default `fsync` for one node, and always `quorum` for a cluster.
 
@@ -68,12 +74,15 @@ class SimulatedVenue(FailoverVenue):
         self,
         seed: int = 0,
         *,
-        nodes: int = 1,
+        nodes: int | None = None,
         faults: tuple[str, ...] | None = None,
         clients: int = 0,
         durability: str | None = None,
         only_faults: Iterable[int] | None = None,
+        timing: str | PathLike[str] = "fast",
     ) -> None:
+        self._timing = read_timing(timing)
+        nodes = self._timing.nodes if nodes is None else nodes
         self.simulation = _simulation(seed, nodes, faults, clients, durability)
         super().__init__(nodes)
         if only_faults is not None:
@@ -82,7 +91,7 @@ class SimulatedVenue(FailoverVenue):
             only_faults = list(only_faults)
             if not all(isinstance(number, int) and 0 < number <= STEPS_MAX for number in only_faults):
                 raise ConfigError(f"only_faults is {only_faults!r}; the number of a fault is a whole number from 1")
-        self.native = core.Venue(self.simulation.native(), only_faults)
+        self.native = core.Venue(self.simulation.native(), only_faults, self._timing.timeouts)
         """The native venue, for its clients."""
         self._timeline, self._log = Timeline(self.native), SimulatedLog(self.native)
         self._services = ServiceScheduler(self, [name for name in SERVICE_FAULTS if faults is None or name in faults])
@@ -140,7 +149,7 @@ class SimulatedVenue(FailoverVenue):
             raise ConfigError("the gRPC fallback is simulated only with a single node; omit fallback, or nodes")
         client = SimulatedClient(
             self,
-            self.native.add_client(fallback, TIMEOUT_S),
+            self.native.add_client(fallback, self._timing.timeout_s, self._timing.reconnect_s),
             session=session,
             instance=instance,
             last_event=last_event,
@@ -169,7 +178,9 @@ class SimulatedVenue(FailoverVenue):
         return service
 
     def run(self, steps: int = 1, *, faults: bool = True) -> None:
-        """Advance the simulation. Each step takes up to 60 µs, runs one actor and may inject a fault."""
+        """Advance the simulation. Each step runs one actor and may inject a fault. It takes up to 60 µs, or up to 1 ms
+        under production timing.
+        """
         if not isinstance(steps, SupportsIndex) or steps.__index__() < 0:
             raise ConfigError(f"steps must be a non-negative integer, not {steps!r}")
         for done in range(0, steps, STEPS_PER_CALL):
@@ -182,6 +193,7 @@ class SimulatedVenue(FailoverVenue):
         """Let at least this much virtual time pass, and skip the idle periods between the services' timers.
 
         A skip is like a suspension of all machines: a cluster may elect another leader, and orders may expire late.
+        Production timing skips only periods of more than an hour.
         """
         if not isinstance(seconds, Real) or not 0 <= seconds <= ADVANCE_S_MAX:
             raise ConfigError(f"seconds is {seconds!r}; it must be a number from 0 to {ADVANCE_S_MAX}")
@@ -190,10 +202,10 @@ class SimulatedVenue(FailoverVenue):
     def run_until(self, condition: Callable[[], object], what: str = "the condition was not met") -> None:
         """Advance the simulation until `condition()` is true. Raises NoAnswer with the text `what` on a timeout."""
         if not self._run_until(condition, faults=True):
-            raise NoAnswer(f"seed {self.seed}: {what} within {TIMEOUT_S} virtual seconds")
+            raise NoAnswer(f"seed {self.seed}: {what} within {self._timing.wait_s} virtual seconds")
 
     def crash(self) -> None:
-        """Kill the node, or a cluster's leader, as SIGKILL would. It restarts within milliseconds of virtual time."""
+        """Kill the node, or a cluster's leader, as SIGKILL would. It restarts by itself."""
         self._await_any_leader()
         self.native.crash()
         self._raise_on_violation()
@@ -290,28 +302,37 @@ class SimulatedVenue(FailoverVenue):
     def _advance(self, seconds: float, is_done: Callable[[], object]) -> None:
         """Like `advance`, but return as soon as `is_done()`."""
         end_ns = self.now_ns + round(min(seconds, ADVANCE_S_MAX) * 1e9)
-        progress, changed_ns = None, self.now_ns
+        timing, progress, changed_ns = self._timing, None, self.now_ns
         while not is_done() and self.now_ns < end_ns:
             is_idle = self._services.is_idle
             if progress != (len(self._log), is_idle):
                 progress, changed_ns = (len(self._log), is_idle), self.now_ns
             # If the test's faults keep the venue or a service from settling, more steps would change nothing.
-            is_stuck = self.now_ns - changed_ns > SKIP_NS_MIN
+            is_stuck = self.now_ns - changed_ns > timing.recovery_ns
             gap_ns = int(min(end_ns, self._services.wake_ns) if is_idle else end_ns) - self.now_ns
-            may_skip = gap_ns > SKIP_NS_MIN and (is_idle or self.now_ns - changed_ns > SKIP_NS_MIN // 2)
+            may_skip = gap_ns > timing.skip_ns_min and (is_idle or self.now_ns - changed_ns > timing.recovery_ns // 2)
             if may_skip and (is_stuck or (is_idle and self.native.unsettled() is None)):
                 self._timeline.note("the clock", f"skips {gap_ns / 1e9:.3f} s")
                 self.native.skip(gap_ns)
                 changed_ns = self.now_ns
-            self.run(STEPS_PER_POLL, faults=not may_skip)
+            self._poll(self.now_ns + POLL_NS if may_skip else end_ns, faults=not may_skip)
 
-    def _run_until(self, condition: Callable[[], object], *, faults: bool, timeout_s: float = TIMEOUT_S) -> bool:
+    def _poll(self, until_ns: int, *, faults: bool) -> None:
+        """Run a few steps. Under production timing, run until this time, a new block or a turn of the services."""
+        if not self._timing.is_production:
+            self.run(STEPS_PER_POLL, faults=faults)
+            return
+        if self.native.run_to(until_ns, faults):
+            self._services.on_alarm()
+        self._raise_on_violation()
+
+    def _run_until(self, condition: Callable[[], object], *, faults: bool, timeout_s: float | None = None) -> bool:
         """Advance the simulation until `condition()` is true. Return False on a timeout."""
-        until_ns = self.now_ns + timeout_s * 1e9
+        until_ns = self.now_ns + (timeout_s or self._timing.wait_s) * 1e9
         while not condition():
             if self.now_ns > until_ns:
                 return False
-            self.run(STEPS_PER_POLL, faults=faults)
+            self._poll(self.now_ns + POLL_NS, faults=faults)
         return True
 
     def _raise_on_violation(self) -> None:

@@ -7,13 +7,11 @@ from typing import TYPE_CHECKING
 
 from seriatim.services._machine import ServiceMachine, ServiceSnapshot
 from seriatim.services._runner import Phase, Runner
-from seriatim.simulator.client import TIMEOUT_S, SimulatedClient
+from seriatim.simulator.client import SimulatedClient
 
 if TYPE_CHECKING:
     from seriatim.simulator.venue import SimulatedVenue
 
-TAKEOVER_NS = 10_000_000, 20_000_000
-"""Range of a copy's takeover timeout. Like the simulated outages, it is far shorter than a real one."""
 SNAPSHOT_PROBABILITY = 0.2
 SNAPSHOTS_KEPT = 8
 PHASE_TEXTS = {
@@ -30,7 +28,7 @@ class Copy:
     def __init__(self, venue: "SimulatedVenue", label: str, new_machine: Callable[[], ServiceMachine]) -> None:
         self._venue, self.label, self._new_machine = venue, label, new_machine
         self._log, self._random = venue._log, Random(venue.native.random())
-        self._link = venue.native.add_client(False, TIMEOUT_S)
+        self._link = venue.native.add_client(False, venue._timing.timeout_s, venue._timing.reconnect_s)
         venue._timeline.labels[self._link] = label
         self._has_faults = bool(venue._services.faults)
         self._runner: Runner | None = None
@@ -88,7 +86,8 @@ class Copy:
             text = f"starts from its snapshot at seq {machine.seq}"
         self._venue._timeline.note(self.label, text)
         self._next_index = self._log.index_after(machine.seq)
-        self._runner = Runner(machine, self._new_client, self._venue.native.now_ns, self._random.randint(*TAKEOVER_NS))
+        takeover_ns = self._random.randint(*self._venue._timing.takeover_ns)
+        self._runner = Runner(machine, self._new_client, self._venue.native.now_ns, takeover_ns)
         return self._runner
 
     def _new_client(self, name: str, yields: bool) -> SimulatedClient:

@@ -22,10 +22,6 @@ SERVICE_FAULTS: dict[str, Callable[[Copy, int], None]] = {
     "service-hang": Copy.hang,
     "service-lag": Copy.lag,
 }
-FAULT_DURATION_NS = 1_000_000, 60_000_000
-"""Some faults end before a takeover, some during it, and some after it."""
-SETTLE_S = 0.5
-"""Time after which services that keep producing outputs count as settled, once those so far are in the log."""
 
 
 class ServiceScheduler:
@@ -91,7 +87,7 @@ class ServiceScheduler:
             copy = service._active_copy() or copy
         self.injected[number] = name
         self._venue._timeline.note(f"fault {number}", f"{name}, {copy.label}")
-        SERVICE_FAULTS[name](copy, now_ns + random.randint(*FAULT_DURATION_NS))
+        SERVICE_FAULTS[name](copy, now_ns + random.randint(*self._venue._timing.service_fault_ns))
 
     def _fail(self, failed: Copy, error: SeriatimError) -> None:
         """Stop a service for good. Raises a more precise error if the checks find the cause."""
@@ -131,7 +127,8 @@ class ServiceScheduler:
         if self._failure is not None:
             raise self._failure
         venue = self._venue
-        venue._run_until(lambda: self.is_idle, faults=False, timeout_s=SETTLE_S)
+        # Services that keep producing outputs count as settled once those so far are in the log.
+        venue._run_until(lambda: self.is_idle, faults=False, timeout_s=venue._timing.recovery_ns / 1e9)
         for service in self:
             replay = service._replay.catch_up()
             self._await_outputs(replay, len(replay.computed.commands))

@@ -4,6 +4,7 @@ use crate::checkers::checker::Checker;
 use crate::environment::network::Network;
 use crate::environment::random::Random;
 use crate::report::RunReport;
+use crate::timing::Timing;
 
 /// Virtual time at the start of a run.
 pub const START_NS: i64 = 1_700_000_000_000_000_000;
@@ -18,6 +19,8 @@ pub struct Context {
     pub now_ns: i64,
     /// The part of virtual time that was skipped. Clients' clocks omit it, so that no connection times out.
     pub skipped_ns: i64,
+    /// The time scale.
+    pub timing: Timing,
     /// Source of randomness.
     pub random: Random,
     /// The clients' connections.
@@ -26,4 +29,11 @@ pub struct Context {
     pub checker: Checker,
     /// Statistics of the run.
     pub report: RunReport,
+}
+
+impl Context {
+    /// Returns the time on the clients' clocks.
+    pub fn client_clock_ns(&self) -> i64 {
+        self.timing.clock_ns(self.now_ns - self.skipped_ns)
+    }
 }

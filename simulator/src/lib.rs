@@ -16,4 +16,5 @@ pub mod report;
 pub mod run;
 pub mod servers;
 pub mod timeline;
+pub mod timing;
 pub mod world;

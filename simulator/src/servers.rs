@@ -51,6 +51,14 @@ impl Servers {
         }
     }
 
+    /// Makes a duty cycle of every running node due, under production timing.
+    pub fn wake(&mut self) {
+        match self {
+            Self::Single(host) => host.wake(),
+            Self::Cluster(cluster) => cluster.wake(),
+        }
+    }
+
     /// Clears the lasting faults.
     pub fn clear_faults(&mut self) {
         match self {
@@ -62,7 +70,7 @@ impl Servers {
     /// Returns the node that serves clients, if it is running and the other members have caught up with it.
     pub fn node(&self) -> Option<&Node<Outbound>> {
         match self {
-            Self::Single(host) => host.node(),
+            Self::Single(host) => host.node().filter(|node| !node.sequencer.is_draining()),
             Self::Cluster(cluster) => cluster.converged_node(),
         }
     }

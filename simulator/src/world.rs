@@ -16,13 +16,17 @@ use crate::servers::Servers;
 use crate::servers::cluster::Cluster;
 use crate::servers::profile::Profile;
 use crate::servers::single::SingleHost;
+use crate::timing::Timing;
+use client::config::{MEMBER_SILENCE_NS, NODE_SILENCE_NS};
 use messages::durability::Durability;
 use sequencer::replica::LogPosition;
 use sequencer::sequencer::SequencerConfig;
 
 pub mod controlled;
 mod end;
+mod fault_schedule;
 mod inject;
+mod scheduler;
 pub mod trial;
 
 use inject::TakeoverClient;
@@ -55,6 +59,8 @@ pub struct WorldConfig {
     pub real_clients: bool,
     /// The faults that may be injected, a subset of [`Faults::all`].
     pub faults: Faults,
+    /// The time scale. Only a controlled world supports production timing.
+    pub timing: Timing,
 }
 
 impl WorldConfig {
@@ -66,13 +72,24 @@ impl WorldConfig {
             _ => Durability::Quorum,
         };
         let (session_expiry_ns, faults) = (SESSION_EXPIRY_NS, Faults::all(nodes));
-        Self { seed, nodes, durability, session_expiry_ns, clients: 3, real_clients: false, faults }
+        Self {
+            seed,
+            nodes,
+            durability,
+            session_expiry_ns,
+            clients: 3,
+            real_clients: false,
+            faults,
+            timing: Timing::Fast,
+        }
     }
 
     fn sequencer(&self) -> SequencerConfig {
         let Self { durability, session_expiry_ns, .. } = *self;
         let logic_version = engine::LOGIC_VERSION;
-        SequencerConfig { durability, tick_interval_ns: TICK_INTERVAL_NS, session_expiry_ns, logic_version }
+        let tick_interval_ns =
+            if let Timing::Production(timeouts) = self.timing { timeouts.tick_ns } else { TICK_INTERVAL_NS };
+        SequencerConfig { durability, tick_interval_ns, session_expiry_ns, logic_version }
     }
 }
 
@@ -95,6 +112,9 @@ fn new_clients(
         let mut client = SimulatedClient::new(random, user, workload);
         if let Servers::Cluster(cluster) = servers {
             client.members = MemberList::new(config.nodes, cluster.profile.election_timeout_ns);
+        }
+        if config.timing.is_production() {
+            client.use_production_timing(if config.nodes == 1 { NODE_SILENCE_NS } else { MEMBER_SILENCE_NS });
         }
         clients.push(client);
     }
@@ -132,7 +152,8 @@ impl World {
         let mut random = Random::new(config.seed);
         let (clients, links) = new_clients(&config, &servers, &mut random);
         let (network, checker, report) = (Network::default(), Checker::new(config.durability), RunReport::default());
-        let context = Context { now_ns: START_NS, skipped_ns: 0, random, network, checker, report };
+        let context =
+            Context { now_ns: START_NS, skipped_ns: 0, timing: config.timing, random, network, checker, report };
         Self { config, context, servers, clients, links, takeover_clients: Vec::new(), step_divisor: 1 }
     }
 

@@ -25,6 +25,9 @@ use sequencer::session::names::SessionName;
 use sequencer::session::users::{OPERATOR, User};
 
 const LOGON_TIMEOUT_NS: i64 = 20_000_000;
+const RECONNECT_DELAY_NS_MAX: i64 = 2_000_000;
+/// Production timing stretches those two by this factor, so that an outage costs few logons.
+const PRODUCTION_SLOWDOWN: i64 = 10;
 const BURST_MAX: u64 = 6;
 const QUERY_ONE_IN: u64 = 40;
 
@@ -74,6 +77,8 @@ pub struct SimulatedClient {
     workload: Workload,
     /// Slow consumer fault: the client reads nothing before this time.
     pub stalled_until_ns: i64,
+    /// The factor of its logon timeout and its reconnect delay.
+    slowdown: i64,
     responses: ResponseChecker,
     event_stream: EventStreamChecker,
 }
@@ -101,9 +106,29 @@ impl SimulatedClient {
             state: ConnectionState::Down { until_ns: 0 },
             out: outbox(),
             stalled_until_ns: 0,
+            slowdown: 1,
             responses: ResponseChecker::default(),
             event_stream: EventStreamChecker::default(),
         }
+    }
+
+    /// Changes to production timing, where a node counts as lost after `silence_ns`.
+    pub fn use_production_timing(&mut self, silence_ns: i64) {
+        (self.slowdown, self.members.silence_ns) = (PRODUCTION_SLOWDOWN, silence_ns);
+    }
+
+    /// Returns the time of its next connection attempt or message. Its timeouts are checked at any step.
+    pub fn due_ns(&self, context: &Context) -> i64 {
+        match self.state {
+            ConnectionState::Down { until_ns } => until_ns,
+            ConnectionState::Opening { connection, .. } | ConnectionState::Open { connection, .. } => {
+                context.network.client_due_ns(connection, self.stalled_until_ns)
+            }
+        }
+    }
+
+    fn reconnect_delay_ns(&mut self) -> i64 {
+        self.slowdown * self.random.between(0, RECONNECT_DELAY_NS_MAX)
     }
 
     /// Returns the current connection.
@@ -154,7 +179,7 @@ impl SimulatedClient {
         if let Some(connection) = self.connection().and_then(|id| network.get_mut(id)) {
             connection.closed_ns = Some(now_ns + CLOSE_DETECTION_DELAY_NS);
         }
-        self.state = ConnectionState::Down { until_ns: now_ns + self.random.between(0, 2_000_000) };
+        self.state = ConnectionState::Down { until_ns: now_ns + self.reconnect_delay_ns() };
     }
 
     /// Numbers and sends a command, if the client is logged on and its window is not full. Returns the number.
@@ -189,14 +214,14 @@ impl SimulatedClient {
             ConnectionState::Opening { connection, .. } | ConnectionState::Open { connection, .. }
                 if context.network.get_mut(connection).is_none() =>
             {
-                self.state = ConnectionState::Down { until_ns: now_ns + self.random.between(0, 2_000_000) };
+                self.state = ConnectionState::Down { until_ns: now_ns + self.reconnect_delay_ns() };
             }
             ConnectionState::Opening { connection, .. } | ConnectionState::Open { connection, .. }
                 if context.network.get_mut(connection).is_some_and(|channel| channel.has_ended()) =>
             {
                 self.disconnect(now_ns, &mut context.network)
             }
-            ConnectionState::Opening { since_ns, .. } if now_ns > since_ns + LOGON_TIMEOUT_NS => {
+            ConnectionState::Opening { since_ns, .. } if now_ns > since_ns + self.slowdown * LOGON_TIMEOUT_NS => {
                 self.disconnect(now_ns, &mut context.network)
             }
             ConnectionState::Open { received_ns, .. }

@@ -5,11 +5,11 @@ use crate::actors::workload::{AdminRole, Workload};
 use crate::checkers::checker::Checker;
 use crate::context::Context;
 use crate::environment::random::Random;
-use crate::environment::transport::{CLOCK_RATE, SimulatedLink, SimulatedTransport, clock_ns};
+use crate::environment::transport::{CLOCK_RATE, SimulatedLink, SimulatedTransport};
 use crate::environment::wire::Wire;
 use crate::report::Count;
 use client::config::{Config, SECOND_NS};
-use client::link::{Link, Notice, Slot};
+use client::link::{Link, Notice, QUIET_INTERVAL_NS, Slot};
 use client::transport::Endpoint;
 use messages::durability::Durability;
 use sequencer::session::users::User;
@@ -33,6 +33,8 @@ pub struct LinkClient {
     random: Random,
     /// Time at which the link's periodic work is due, on its clock.
     due_ns: i64,
+    /// Replaces `due_ns` under production timing while the link is quiet.
+    quiet_due_ns: i64,
     endpoint: Option<Endpoint>,
 }
 
@@ -41,7 +43,16 @@ impl LinkClient {
     pub fn new(mut random: Random, config: Config) -> Self {
         let wire = Wire::new(Random::new(random.next_u64()), config.recorders);
         let link = Link::new(config, SimulatedTransport::new(Random::new(random.next_u64())));
-        Self { link, wire, sent: Vec::new(), applications: Vec::new(), random, due_ns: 0, endpoint: None }
+        Self {
+            link,
+            wire,
+            sent: Vec::new(),
+            applications: Vec::new(),
+            random,
+            due_ns: 0,
+            quiet_due_ns: 0,
+            endpoint: None,
+        }
     }
 
     /// Creates a client with random settings, whose applications generate their own commands.
@@ -93,11 +104,48 @@ impl LinkClient {
         }
     }
 
+    /// Returns the time of the next step under production timing.
+    pub fn due_ns(&self, context: &Context) -> i64 {
+        if !self.link.transport.opened.is_empty() {
+            return context.now_ns;
+        }
+        let clock_ns = context.client_clock_ns();
+        let timer_ns = if self.link.is_quiet(clock_ns) { self.quiet_due_ns } else { self.due_ns };
+        self.wire.due_ns(context).min(context.now_ns + timer_ns - clock_ns)
+    }
+
+    /// Makes a step due.
+    pub fn wake(&mut self) {
+        (self.due_ns, self.quiet_due_ns) = (0, 0);
+    }
+
+    /// Returns true if the link is closed, and the wire has taken its last messages.
+    pub fn is_closed(&self) -> bool {
+        !self.link.is_open() && self.wire.is_unused()
+    }
+
+    /// Returns true while the link makes its first connection, or a session its first logon.
+    pub fn awaits_first_logon(&self) -> bool {
+        let mut sessions = self.link.slots().map(|slot| self.link.session(slot));
+        self.link.is_open() && self.link.endpoint().is_none()
+            || sessions.any(|session| session.is_logging_on() && session.next_number().is_err())
+    }
+
+    /// Returns true if a session lacks the response to a committed command.
+    pub fn awaits_committed(&self, checker: &Checker) -> bool {
+        let mut sessions = self.link.slots().map(|slot| self.link.session(slot)).filter(|it| it.is_logged_on());
+        sessions.any(|session| match (session.logon(), session.acked_through()) {
+            (Ok(logon), Ok(acked)) => checker.is_committed((logon.session, acked + 1)),
+            _ => false,
+        })
+    }
+
     /// Runs one step: the link's periodic work if that is due, and one call of each application.
     pub fn step(&mut self, context: &mut Context, generates_commands: bool) {
-        let now_ns = clock_ns(context.now_ns - context.skipped_ns);
+        let now_ns = context.client_clock_ns();
         self.carry(context);
-        if now_ns >= self.due_ns {
+        if now_ns >= self.due_ns || context.timing.is_production() {
+            self.quiet_due_ns = now_ns + QUIET_INTERVAL_NS;
             self.due_ns = now_ns + self.link.do_work(now_ns);
         }
         for application in &mut self.applications {

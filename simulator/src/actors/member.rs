@@ -31,13 +31,27 @@ pub struct SimulatedMember {
     has_valid_hash: bool,
     /// True if its last duty cycle did no work. A leader reacts to an executed command only in the next cycle.
     pub is_idle: bool,
+    /// Under production timing, the time of an idle member's next timer.
+    pub due_ns: i64,
+    /// Under production timing, the time since which its probes of the leader's machine have been lost.
+    pub leader_unreachable_since_ns: Option<i64>,
 }
 
 impl SimulatedMember {
     /// Wraps a member that has just been created.
     pub fn new(core: Member<Outbound>, index: usize, block_bytes: usize, has_valid_hash: bool) -> Self {
         let peers = core.consensus.config().peers.clone();
-        Self { core, index, peers, leadership: None, block_bytes, has_valid_hash, is_idle: false }
+        Self {
+            core,
+            index,
+            peers,
+            leadership: None,
+            block_bytes,
+            has_valid_hash,
+            is_idle: false,
+            due_ns: 0,
+            leader_unreachable_since_ns: None,
+        }
     }
 
     /// Returns true if the member serves clients although a later leader has committed a block.
@@ -90,6 +104,10 @@ impl SimulatedMember {
             deliver(outbound, self.leadership.as_mut(), context);
         }
         self.track_role(now, voters, cluster, context);
+        if context.timing.is_production() && matches!(result, Ok(0)) {
+            let streams_ns = self.core.connections().map_or(i64::MAX, |outbound| outbound.due_ns());
+            self.due_ns = streams_ns.min(context.now_ns + self.core.until_due_ns(now));
+        }
         result.map(|work| self.is_idle = work == 0)
     }
 
@@ -134,7 +152,7 @@ impl SimulatedMember {
         let heartbeat_interval_ns = self.core.consensus.config().election_timeout_ns;
         match (self.core.node_mut(), &self.leadership) {
             (Some(node), None) => {
-                scale_down(node, heartbeat_interval_ns);
+                scale_down(node, heartbeat_interval_ns, context.timing);
                 self.leadership = Some(NodeChecker::new(node.sequencer.replica(), &context.checker));
                 let time_ns = self.core.consensus.time_ns(now);
                 context.checker.record(cluster.time.promoted(

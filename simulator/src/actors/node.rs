@@ -9,6 +9,7 @@ use crate::environment::disk::{Disk, DiskJournal};
 use crate::environment::network::NetworkIngress;
 use crate::environment::random::Random;
 use crate::environment::transport::CLOCK_RATE;
+use crate::timing::Timing;
 use sequencer::egress::Egress;
 use sequencer::limits::RELAXED_COMMIT_DELAY_NS;
 use sequencer::log::block::BlockError;
@@ -29,6 +30,8 @@ pub struct SimulatedNode {
     checker: NodeChecker,
     /// Time since which stamped frames have been waiting although the disk is idle.
     unwritten_since_ns: Option<i64>,
+    /// True if its last duty cycle did no work.
+    pub is_idle: bool,
 }
 
 impl SimulatedNode {
@@ -49,8 +52,8 @@ impl SimulatedNode {
         assignments().iter().for_each(|assignment| sequencer.assign(assignment));
         let outbound = Outbound::new(Random::new(context.random.next_u64()));
         let mut core = Node::new(sequencer, Egress::new(outbound, config.durability));
-        scale_down(&mut core, HEARTBEAT_INTERVAL_NS);
-        Ok(Self { core, checker, unwritten_since_ns: None })
+        scale_down(&mut core, HEARTBEAT_INTERVAL_NS, context.timing);
+        Ok(Self { core, checker, unwritten_since_ns: None, is_idle: false })
     }
 
     /// Runs one duty cycle when the node's clock shows `clock_ns`.
@@ -65,8 +68,9 @@ impl SimulatedNode {
         let mut streams = NetworkIngress::new(network, 0, *now_ns, usize::MAX);
         let mut observer = CheckingObserver { node: &mut self.checker, checker, report, is_only_connection };
         let mut writer = DiskJournal::new(disk, random, *now_ns);
-        if let Err(error) = self.core.duty_cycle(clock_ns, &mut streams, &mut writer, &mut observer) {
-            checker.report_violation(|| format!("the node failed: {error:?}"));
+        match self.core.duty_cycle(clock_ns, &mut streams, &mut writer, &mut observer) {
+            Ok(work) => self.is_idle = work == 0,
+            Err(error) => checker.report_violation(|| format!("the node failed: {error:?}")),
         }
         if disk.is_busy() && !was_busy {
             self.checker.in_flight.write_started();
@@ -94,11 +98,13 @@ impl SimulatedNode {
     }
 }
 
-/// Lowers a node's thresholds, so that short runs reach them.
-pub fn scale_down(node: &mut Node<Outbound>, heartbeat_interval_ns: i64) {
+/// Lowers a node's thresholds, so that short runs reach them. Production timing keeps its timers.
+pub fn scale_down(node: &mut Node<Outbound>, heartbeat_interval_ns: i64, timing: Timing) {
     node.egress.long_frames.events_min = LONG_FRAME_EVENTS;
-    node.heartbeat_interval_ns = heartbeat_interval_ns;
-    node.resume_timeout_ns = RESUME_TIMEOUT_NS;
+    if !timing.is_production() {
+        node.heartbeat_interval_ns = heartbeat_interval_ns;
+        node.resume_timeout_ns = RESUME_TIMEOUT_NS;
+    }
     node.sequencer.in_flight_bytes_max = IN_FLIGHT_BYTES_MAX;
 }
 

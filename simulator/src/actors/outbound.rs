@@ -82,6 +82,12 @@ impl Outbound {
         }
     }
 
+    /// Returns the time at which the next stream opens.
+    pub fn due_ns(&self) -> i64 {
+        let due_ns = |stream: &_| if let StreamState::Opening { until_ns, .. } = stream { *until_ns } else { i64::MAX };
+        self.streams.values().map(due_ns).fold(i64::MAX, i64::min)
+    }
+
     fn outbox(&mut self, connection: ConnectionId) -> Option<&mut Outbox> {
         match self.streams.get_mut(&connection)? {
             StreamState::Open { outbox, .. } => Some(outbox),

@@ -39,10 +39,14 @@ impl Disk {
         self.is_busy() && now_ns < self.full_until_ns
     }
 
+    /// Returns the time at which the commit in progress completes.
+    pub fn due_ns(&self) -> i64 {
+        self.writing.as_ref().map_or(i64::MAX, |commit| commit.until_ns.max(self.full_until_ns))
+    }
+
     /// Completes the commit in progress if it is due, and returns its block.
     pub fn poll_commit(&mut self, now_ns: i64) -> Option<&[u8]> {
-        let due_ns = self.full_until_ns.max(self.writing.as_ref()?.until_ns);
-        if now_ns < due_ns {
+        if now_ns < self.due_ns() {
             return None;
         }
         self.finish_commit(true);

@@ -138,6 +138,13 @@ impl MemberDisk {
         self.now_ns >= self.faults.full_until_ns.max(self.faults.stalled_until_ns)
     }
 
+    /// Returns the time at which the next write or checkpoint completes.
+    pub fn due_ns(&self) -> i64 {
+        let write_ns = self.writing.as_ref().map_or(i64::MAX, |(_, due_ns)| *due_ns);
+        let checkpoint_ns = self.checkpoint.map_or(i64::MAX, |(_, due_ns)| due_ns.max(self.faults.full_until_ns));
+        write_ns.min(checkpoint_ns).max(self.faults.stalled_until_ns)
+    }
+
     /// Advances time, and completes the write in progress if it is due. Returns the completed write's offset.
     pub fn advance(&mut self, now_ns: i64) -> Option<usize> {
         self.now_ns = now_ns;

@@ -1,5 +1,6 @@
 //! The simulated network: connections that delay messages, keep their order, and may break.
 
+use crate::timing::due_or_retry_ns;
 use sequencer::node::ingress::{Ingress, PollAction};
 use std::collections::{BTreeMap, VecDeque};
 
@@ -39,6 +40,11 @@ impl Pipe {
     /// Returns the next message without taking it, if it has arrived.
     pub fn first(&self, now_ns: i64) -> Option<&[u8]> {
         self.messages.front().filter(|(due_ns, _)| *due_ns <= now_ns).map(|(_, message)| message.as_slice())
+    }
+
+    /// Returns the time at which the next message arrives.
+    pub fn due_ns(&self) -> Option<i64> {
+        self.messages.front().map(|(due_ns, _)| *due_ns)
     }
 
     /// Returns true if no message is in transit.
@@ -108,6 +114,19 @@ impl Network {
     /// Returns a connection, unless it is gone.
     pub fn get_mut(&mut self, id: ChannelId) -> Option<&mut Channel> {
         self.channels.get_mut(&id)
+    }
+
+    /// Returns the time at which a node that last ran at `ran_ns` has a message to read, or loses a connection.
+    pub fn due_ns(&self, node: usize, ran_ns: i64) -> i64 {
+        let own = self.channels.values().filter(|channel| channel.node == node);
+        own.filter_map(|channel| channel.up.due_ns().or(channel.closed_ns))
+            .fold(i64::MAX, |first_ns, due_ns| first_ns.min(due_or_retry_ns(due_ns, ran_ns)))
+    }
+
+    /// Returns the time at which a client that reads from `from_ns` on has a message, or 0 if its connection has ended.
+    pub fn client_due_ns(&self, id: ChannelId, from_ns: i64) -> i64 {
+        let channel = self.channels.get(&id).filter(|channel| !channel.has_ended());
+        channel.map_or(0, |channel| channel.down.due_ns().unwrap_or(i64::MAX).max(from_ns))
     }
 
     /// Returns the ids of all connections.

@@ -106,6 +106,11 @@ impl PeerNetwork {
         }
     }
 
+    /// Returns the time at which a member's next message arrives.
+    pub fn due_ns(&self, member: usize) -> i64 {
+        self.inboxes[member].first_key_value().map_or(i64::MAX, |((due_ns, _), _)| *due_ns)
+    }
+
     /// Drops the messages that reach a member until `until_ns`.
     pub fn discard(&mut self, member: usize, until_ns: i64) {
         self.inboxes[member].retain(|(due_ns, _), _| *due_ns > until_ns);

@@ -6,6 +6,7 @@ use crate::environment::network::ChannelId;
 use crate::environment::random::Random;
 use crate::environment::transport::{SimulatedTransport, Socket};
 use crate::report::Count;
+use crate::timing::Timing;
 use client::transport::{Endpoint, Status};
 use messages::refusal_reason::RefusalReason;
 use sequencer::client::egress_frames::{EgressFrame, frames};
@@ -34,6 +35,12 @@ pub struct Wire {
     sockets: Vec<(Rc<RefCell<Socket>>, Remote)>,
     /// UDP carries nothing; the fallback is not affected.
     pub blocked_until_ns: i64,
+    /// No path carries anything.
+    pub down_until_ns: i64,
+    /// While this is set, no path carries anything.
+    pub is_held: bool,
+    /// The last time at which UDP was not blocked.
+    unblocked_ns: i64,
     /// The path to this node alone carries nothing.
     pub blocked_node: Option<usize>,
     /// A longer message to a node never arrives, and holds up those after it.
@@ -55,6 +62,9 @@ impl Wire {
             random,
             sockets: Vec::new(),
             blocked_until_ns: 0,
+            down_until_ns: 0,
+            is_held: false,
+            unblocked_ns: 0,
             blocked_node: None,
             message_bytes_max: usize::MAX,
             lossy_until_ns: 0,
@@ -82,7 +92,7 @@ impl Wire {
 
     /// Ends all faults.
     pub fn clear_faults(&mut self) {
-        (self.blocked_until_ns, self.lossy_until_ns, self.stalled_until_ns) = (0, 0, 0);
+        (self.blocked_until_ns, self.lossy_until_ns, self.stalled_until_ns, self.down_until_ns) = (0, 0, 0, 0);
         (self.blocked_node, self.message_bytes_max) = (None, usize::MAX);
         self.recorders.fill((Outage::Absent, 0));
     }
@@ -99,6 +109,40 @@ impl Wire {
         }
     }
 
+    /// Returns true if it has no socket.
+    pub fn is_unused(&self) -> bool {
+        self.sockets.is_empty()
+    }
+
+    /// Returns the newest connection to a node's endpoint.
+    pub fn channel(&self, endpoint: Endpoint) -> Option<ChannelId> {
+        let (_, remote) = self.sockets.iter().rfind(|(socket, _)| socket.borrow().endpoint == endpoint)?;
+        if let Remote::Node(id) = remote { Some(*id) } else { None }
+    }
+
+    /// Returns the time at which a connection to a node needs [`Wire::carry`]. The link's timers cover the others.
+    pub fn due_ns(&self, context: &Context) -> i64 {
+        let due_ns = |(shared, remote): &(Rc<RefCell<Socket>>, Remote)| {
+            let socket = shared.borrow();
+            match remote {
+                _ if Rc::strong_count(shared) == 1 => context.now_ns,
+                _ if self.is_blocked(socket.endpoint, context.now_ns) => i64::MAX,
+                Remote::Node(_) if !socket.outbound.is_empty() || !socket.inbound.is_empty() => context.now_ns,
+                Remote::Node(id) => context.network.client_due_ns(*id, self.stalled_until_ns),
+                _ => i64::MAX,
+            }
+        };
+        self.sockets.iter().map(due_ns).fold(i64::MAX, i64::min)
+    }
+
+    fn is_blocked(&self, endpoint: Endpoint, now_ns: i64) -> bool {
+        let is_udp = matches!(endpoint, Endpoint::Member(_) | Endpoint::Recorder(_));
+        self.is_held
+            || now_ns < self.down_until_ns
+            || is_udp && now_ns < self.blocked_until_ns
+            || self.blocked_node.map(Endpoint::Member) == Some(endpoint)
+    }
+
     /// Moves the messages that are due. Passes each command that the client has sent to `on_command`.
     pub fn carry(
         &mut self,
@@ -106,14 +150,15 @@ impl Wire {
         context: &mut Context,
         mut on_command: impl FnMut(&CommandFrame, &mut Context),
     ) {
+        if context.now_ns >= self.blocked_until_ns {
+            self.unblocked_ns = context.now_ns;
+        }
         let mut sockets = std::mem::take(&mut self.sockets);
         sockets.extend(transport.opened.drain(..).map(|socket| (socket, Remote::Unconnected)));
         sockets.retain_mut(|(shared, remote)| {
             let (socket, is_open) = (&mut *shared.borrow_mut(), Rc::strong_count(shared) > 1);
-            let is_udp = matches!(socket.endpoint, Endpoint::Member(_) | Endpoint::Recorder(_));
-            let is_blocked = context.now_ns < self.blocked_until_ns
-                || self.blocked_node.map(Endpoint::Member) == Some(socket.endpoint);
-            if !is_udp || !is_blocked {
+            let is_blocked = self.is_blocked(socket.endpoint, context.now_ns);
+            if !is_blocked {
                 socket.outbound.iter().flat_map(|message| commands(message)).for_each(|it| on_command(&it, context));
                 match socket.endpoint {
                     Endpoint::Member(node) => self.carry_to_node(node, socket, remote, context),
@@ -123,7 +168,11 @@ impl Wire {
                 }
             }
             if !is_open {
-                disconnect(socket, remote, context);
+                let noticed_ns = match context.timing {
+                    Timing::Production(timeouts) if is_blocked => self.unblocked_ns + timeouts.liveness_ns,
+                    _ => context.now_ns + CLOSE_DETECTION_DELAY_NS,
+                };
+                disconnect_at(noticed_ns, socket, remote, context);
             }
             is_open
         });
@@ -180,10 +229,15 @@ impl Wire {
 }
 
 fn disconnect(socket: &mut Socket, remote: &mut Remote, context: &mut Context) {
+    disconnect_at(context.now_ns + CLOSE_DETECTION_DELAY_NS, socket, remote, context);
+}
+
+/// Breaks a connection, which its node notices at `noticed_ns`.
+fn disconnect_at(noticed_ns: i64, socket: &mut Socket, remote: &mut Remote, context: &mut Context) {
     if let Remote::Node(id) = std::mem::replace(remote, Remote::Gone)
         && let Some(channel) = context.network.get_mut(id)
     {
-        channel.closed_ns = Some(context.now_ns + CLOSE_DETECTION_DELAY_NS);
+        channel.closed_ns = Some(noticed_ns);
     }
     socket.outbound.clear();
     socket.status = Status::Failed("the connection broke".into());

@@ -7,6 +7,7 @@ pub mod hold;
 mod inject;
 mod lifecycle;
 mod operator;
+mod production;
 mod recovery;
 
 use crate::actors::member::SimulatedMember;
@@ -302,6 +303,7 @@ impl Cluster {
         if self.is_rollback_taken_for_corruption(index) {
             return self.end_rollback(index, context);
         }
+        self.probe_leader(index, context);
         let peers = context.random.one_in(READS_FILE_ONE_IN).then(|| self.peers_of(index));
         let host = &mut self.hosts[index];
         let (now, has_own_disk) = (host.now(context.now_ns), host.has_own_disk());

@@ -4,6 +4,7 @@
 use crate::context::{NODE_WEIGHT, STEP_NS};
 use crate::environment::random::Random;
 use crate::faults::{Fault, Faults};
+use crate::timing::Timeouts;
 use journal::record::PAGE_BYTES;
 
 /// Long enough for an election's two flushes and four messages.
@@ -13,6 +14,8 @@ const ELECTION_TIMEOUT_CYCLES: (i64, i64) = (25, 45);
 /// Choices of the ring's size in pages, [`Profile::block_bytes`] and [`Profile::commands_one_in`]. Two blocks must fit
 /// into one record, an eighth of the ring, and the clients must not outrun small blocks.
 const SIZES: [(usize, usize, u64); 4] = [(16, 1_500, 16), (16, 1_500, 128), (32, 4_000, 8), (64, 10_000, 4)];
+/// [`Profile::retained_bytes`] under production timing: a member that restarts need not copy segments.
+const RETAINED_BYTES: usize = 64 << 20;
 
 /// The settings of one run.
 #[derive(Clone, Debug)]
@@ -97,6 +100,17 @@ impl Profile {
             tick_interval_ns,
             keeps_torn_headers: false,
             ..profile
+        }
+    }
+
+    /// Changes to production timing. Checkpoints stay fast, because the write-ahead log stays small.
+    pub fn with_timeouts(self, timeouts: Timeouts) -> Self {
+        Self {
+            election_timeout_ns: timeouts.election_ns,
+            tick_interval_ns: timeouts.tick_ns,
+            fault_duration_ns: (timeouts.election_ns / 4, 3 * timeouts.election_ns),
+            retained_bytes: RETAINED_BYTES,
+            ..self
         }
     }
 

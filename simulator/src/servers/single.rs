@@ -6,6 +6,7 @@ use crate::context::{Context, START_NS, STEP_NS};
 use crate::environment::disk::Disk;
 use crate::faults::{Fault, Faults};
 use crate::report::Count;
+use crate::timing::{Timing, due_or_retry_ns, process_start_ns};
 use sequencer::log::block::BlockError;
 use sequencer::node::Node;
 use sequencer::sequencer::SequencerConfig;
@@ -67,7 +68,7 @@ impl SingleHost {
 
     /// Runs one duty cycle of the node, or starts it when it is due.
     pub fn step(&mut self, context: &mut Context) {
-        if self.continues_log_time {
+        if self.continues_log_time || context.timing.is_production() {
             self.clock_lag_ns = self.clock_lag_ns.min(context.now_ns - context.checker.follower().position().time_ns);
         }
         match &mut self.process {
@@ -75,6 +76,35 @@ impl SingleHost {
             Process::Down { until_ns } if context.now_ns >= *until_ns => self.start(context),
             Process::Down { .. } => {}
         }
+        if self.node().is_some_and(|node| node.sequencer.is_draining() && node.is_finished()) {
+            context.report.count(Count::Restarts);
+            context.network.cut_all(0);
+            self.go_down(context);
+        }
+    }
+
+    /// Returns the time of the next step under production timing. The last was at `ran_ns`.
+    pub fn due_ns(&self, ran_ns: i64, context: &Context) -> i64 {
+        match &self.process {
+            Process::Down { until_ns } => *until_ns,
+            Process::Up(node) if !node.is_idle => ran_ns,
+            Process::Up(node) => due_or_retry_ns(node.core.due_ns() + self.clock_lag_ns, ran_ns)
+                .min(node.core.egress.connections.due_ns())
+                .min(self.disk.due_ns())
+                .min(context.network.due_ns(0, ran_ns)),
+        }
+    }
+
+    /// Makes a duty cycle due.
+    pub fn wake(&mut self) {
+        if let Process::Up(node) = &mut self.process {
+            node.is_idle = false;
+        }
+    }
+
+    /// Returns false while the node is down or stopping, or its disk is full.
+    pub fn accepts_logons(&self, now_ns: i64) -> bool {
+        now_ns >= self.disk.full_until_ns && self.node().is_some_and(|node| !node.sequencer.is_draining())
     }
 
     /// Chooses the fault to inject before the next step, if any.
@@ -133,20 +163,25 @@ impl SingleHost {
     fn restart(&mut self, context: &mut Context) {
         let Process::Up(node) = &mut self.process else { return };
         node.core.drain();
+        if context.timing.is_production() {
+            return; // the other actors keep running meanwhile
+        }
         for _ in 0..DRAIN_CYCLES_MAX {
             context.now_ns += STEP_NS.1;
             self.step(context);
-            if self.node().is_some_and(Node::is_finished) {
-                context.report.count(Count::Restarts);
-                context.network.cut_all(0);
-                return self.go_down(context);
+            if self.node().is_none() {
+                return;
             }
         }
         context.checker.report_violation(|| "the node did not finish its graceful stop".into());
     }
 
     fn go_down(&mut self, context: &mut Context) {
-        self.process = Process::Down { until_ns: context.now_ns + context.random.between(DOWN_NS.0, DOWN_NS.1) };
+        let down_ns = match context.timing {
+            Timing::Fast => context.random.between(DOWN_NS.0, DOWN_NS.1),
+            Timing::Production(_) => process_start_ns(&mut context.random),
+        };
+        self.process = Process::Down { until_ns: context.now_ns + down_ns };
     }
 
     fn start(&mut self, context: &mut Context) {

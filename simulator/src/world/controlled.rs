@@ -3,13 +3,17 @@
 //! Its faults are numbered, and drawn from a generator of their own. Leaving some out does not move the others, so a
 //! failing test can be reduced to the faults that it needs.
 
+mod production;
+
+use super::fault_schedule::FaultSchedule;
+use super::scheduler::{Actor, Scheduler};
 use super::{TICK_INTERVAL_NS, World, WorldConfig};
 use crate::actors::link_client::LinkClient;
 use crate::actors::recorder::Outage;
 use crate::actors::session_log::SessionLog;
 use crate::context::{NODE_WEIGHT, STEP_NS};
 use crate::environment::random::Random;
-use crate::environment::transport::{CLOCK_RATE, SimulatedLink, clock_ns};
+use crate::environment::transport::SimulatedLink;
 use crate::faults::Fault;
 use crate::host::{Host, SessionOrders};
 use crate::servers::Servers;
@@ -17,8 +21,10 @@ use crate::servers::cluster::hold::HeldFault;
 use crate::servers::profile::Profile;
 use crate::servers::single::FAULT_ONE_IN;
 use crate::timeline::{Entry, Timeline};
+use crate::timing::Timing;
 use client::config::{Claim, Config};
 use client::link::Slot;
+use production::Production;
 use sequencer::client::missed::LastEvent;
 use sequencer::limits::TIME_JUMP_NS_MAX;
 use std::collections::BTreeSet;
@@ -31,6 +37,8 @@ const PLANNED_CLIENTS: usize = 3;
 const FAULT_INTERVAL_TIMEOUTS: i64 = 2;
 /// A fault of a service is injected once in this many steps, on average. Most takeovers complete in between.
 const SERVICE_FAULT_ONE_IN: u64 = 800;
+/// Under production timing, the longest step for which the caller sets no limit.
+const STEP_NS_MAX: i64 = 1_000_000;
 
 /// The condition under which the caller's services need their next turn.
 #[derive(Clone, Copy, Debug)]
@@ -65,6 +73,8 @@ pub struct ControlledWorld {
     held: Vec<HeldFault>,
     /// The term of the last leader that the timeline has.
     observed_term: u64,
+    /// `None` under fast timing.
+    production: Option<Production>,
 }
 
 impl ControlledWorld {
@@ -73,8 +83,20 @@ impl ControlledWorld {
         let config = WorldConfig { session_expiry_ns: SESSION_EXPIRY_NS, real_clients: false, ..config };
         let profile =
             || Profile::controlled(config.seed, config.nodes, config.clients + PLANNED_CLIENTS, TICK_INTERVAL_NS);
+        let world = match config.timing {
+            _ if config.nodes == 1 => World::new(config),
+            Timing::Fast => World::with_profile(config, profile()),
+            Timing::Production(timeouts) => World::with_profile(config, profile().with_timeouts(timeouts)),
+        };
+        let production = match config.timing {
+            Timing::Fast => None,
+            Timing::Production(timeouts) => {
+                Some(Production { scheduler: Scheduler::new(&world), faults: FaultSchedule::new(&config, timeouts) })
+            }
+        };
         Self {
-            world: if config.nodes == 1 { World::new(config) } else { World::with_profile(config, profile()) },
+            world,
+            production,
             timeline: Timeline::default(),
             injected: Vec::new(),
             alarm: None,
@@ -124,6 +146,9 @@ impl ControlledWorld {
 
     /// Runs one step.
     pub fn step(&mut self, has_faults: bool) {
+        if self.production.is_some() {
+            return self.step_to(self.world.now_ns() + STEP_NS_MAX, has_faults);
+        }
         if has_faults && self.schedule.one_in(self.fault_one_in()) {
             self.inject_next();
         }
@@ -133,11 +158,15 @@ impl ControlledWorld {
         }
         self.renew_held();
         self.world.step_actor(has_faults);
+        self.observe_leader();
+        (0..self.clients()).for_each(|client| self.observe(client));
+    }
+
+    fn observe_leader(&mut self) {
         if let Some((index, term)) = self.leader().filter(|(_, term)| *term > self.observed_term) {
             self.observed_term = term;
             self.timeline.push(self.world.now_ns(), Entry::Leader(index, term));
         }
-        (0..self.clients()).for_each(|client| self.observe(client));
     }
 
     fn fault_one_in(&self) -> u64 {
@@ -160,7 +189,11 @@ impl ControlledWorld {
     /// Counts a scheduled fault, and returns true if it is to be injected.
     fn number_fault(&mut self) -> bool {
         self.scheduled += 1;
-        self.selection.as_ref().is_none_or(|selection| selection.contains(&self.scheduled))
+        self.is_selected(self.scheduled)
+    }
+
+    fn is_selected(&self, number: u64) -> bool {
+        self.selection.as_ref().is_none_or(|selection| selection.contains(&number))
     }
 
     /// Chooses the member that a fault hits: the leader at least half of the time.
@@ -187,6 +220,7 @@ impl ControlledWorld {
             self.held.push(held);
         }
         self.renew_held();
+        self.wake_servers();
     }
 
     fn renew_held(&mut self) {
@@ -214,6 +248,7 @@ impl ControlledWorld {
         let target = self.leader().map(|(index, _)| index);
         self.note(target.map_or(format!("{verb} the node"), |index| format!("{verb} member {}", index + 1)));
         self.world.inject_for((fault, target), 0);
+        self.wake_servers();
     }
 
     /// Blocks UDP for the caller's clients, or lets it through again.
@@ -236,6 +271,10 @@ impl ControlledWorld {
         (self.udp_blocked_until_ns, self.recorder_absent_until_ns) = (0, 0);
         self.held.clear();
         self.world.clear_faults();
+        if let Servers::Cluster(cluster) = &mut self.world.servers {
+            (0..self.world.config.nodes).for_each(|member| cluster.delay_start(member, &mut self.world.context));
+        }
+        self.wake_servers();
     }
 
     fn note(&mut self, action: impl ToString) {
@@ -266,11 +305,11 @@ impl Host for ControlledWorld {
     }
 
     fn clock_rate(&self) -> i64 {
-        CLOCK_RATE
+        self.world.config.timing.clock_rate()
     }
 
     fn client_clock_ns(&self) -> i64 {
-        clock_ns(self.world.now_ns() - self.world.context.skipped_ns)
+        self.world.context.client_clock_ns()
     }
 
     fn add_client(&mut self, has_fallback: bool, timeout_ns: i64, reconnect_ns: i64) -> usize {
@@ -315,6 +354,9 @@ impl Host for ControlledWorld {
     }
 
     fn link_mut(&mut self, client: usize) -> &mut SimulatedLink {
+        if let Some(production) = &mut self.production {
+            production.scheduler.add(Actor::Link(client));
+        }
         &mut self.world.links[client].link
     }
 
@@ -340,8 +382,8 @@ impl Host for ControlledWorld {
         })
     }
 
-    fn step_until(&mut self, _limit_ns: i64) {
-        self.step(true);
+    fn step_until(&mut self, limit_ns: i64) {
+        self.step_to(limit_ns, true);
     }
 
     fn violation(&self) -> Option<&str> {

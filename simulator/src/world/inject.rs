@@ -39,8 +39,8 @@ impl World {
         match fault {
             Fault::Cut => self.cut(),
             Fault::Reconnect => self.force_reconnect(target),
-            Fault::Corrupt => self.corrupt(),
-            Fault::DuplicateCommand => self.duplicate_command(),
+            Fault::Corrupt => self.corrupt(&self.context.network.ids()),
+            Fault::DuplicateCommand => self.duplicate_command(&self.context.network.ids()),
             Fault::SlowConsumer => {
                 if let Some(index) = self.random_client() {
                     match self.clients.get_mut(index) {
@@ -55,6 +55,33 @@ impl World {
             Fault::Recover => self.recover(),
             _ => self.servers.inject((fault, target), end_ns, &mut self.context),
         }
+    }
+
+    /// Injects a fault into the connection that a link uses. After a cut, its network stays down for `duration_ns`.
+    pub(super) fn inject_into_link(&mut self, fault: Fault, index: usize, duration_ns: i64) {
+        let (client, context) = (&mut self.links[index], &mut self.context);
+        let (channel, end_ns) =
+            (client.link.endpoint().and_then(|it| client.wire.channel(it)), context.now_ns + duration_ns);
+        context.report.mix_into_trace(fault as u64);
+        match fault {
+            Fault::Cut => {
+                context.report.add(Count::Cuts, channel.is_some_and(|id| context.network.cut(id)).into());
+                client.wire.abandon(context);
+                client.wire.down_until_ns = end_ns;
+            }
+            Fault::Reconnect => {
+                client.wire.abandon(context);
+                context.report.count(Count::ForcedReconnects);
+            }
+            Fault::SlowConsumer => {
+                client.stall(end_ns);
+                context.report.count(Count::SlowConsumers);
+            }
+            Fault::Corrupt => self.corrupt(channel.as_slice()),
+            Fault::DuplicateCommand => self.duplicate_command(channel.as_slice()),
+            other => unreachable!("{other:?} is not a fault of a connection"),
+        }
+        self.links[index].wake();
     }
 
     /// Recovers a cluster from one of its disks. New clients take the place of the old ones.
@@ -100,8 +127,8 @@ impl World {
     }
 
     /// Flips a bit in the body of a command in transit. Only the frame's CRC can reveal the damage.
-    fn corrupt(&mut self) {
-        let Some(id) = self.context.random.pick(&self.context.network.ids()) else { return };
+    fn corrupt(&mut self, channels: &[ChannelId]) {
+        let Some(id) = self.context.random.pick(channels) else { return };
         let channel = self.context.network.get_mut(id);
         let body = channel.and_then(|channel| channel.up.in_transit().find_map(|message| first_body(message)));
         if let Some(body) = body {
@@ -111,8 +138,8 @@ impl World {
         }
     }
 
-    fn duplicate_command(&mut self) {
-        let Some(id) = self.context.random.pick(&self.context.network.ids()) else { return };
+    fn duplicate_command(&mut self, channels: &[ChannelId]) {
+        let Some(id) = self.context.random.pick(channels) else { return };
         let delay_ns = self.context.random.between(1_000, 1_000_000);
         let Some(channel) = self.context.network.get_mut(id) else { return };
         let last = channel.up.in_transit().last().cloned();

@@ -48,9 +48,11 @@ class Host:
 class Venue(Host):
     """The native part of `SimulatedVenue`."""
 
-    def __new__(cls, simulation: object, selection: Sequence[int] | None) -> Self: ...
+    def __new__(cls, simulation: object, selection: Sequence[int] | None, timeouts: object | None) -> Self: ...
     def step(self, steps: int, has_faults: bool) -> int:
         """Run steps, but none after a violation. Returns the number that remain because the alarm is due."""
+    def run_to(self, until_ns: int, has_faults: bool) -> bool:
+        """Run a slice of steps, at most until this time, a new block or the alarm. True if the alarm is due."""
     def set_alarm(self, alarm: tuple[int, int] | None) -> None:
         """Interrupt `step` and the clients' waits at this time, beyond this block count, and for a service's fault."""
     def take_service_fault(self) -> tuple[int, int] | None:

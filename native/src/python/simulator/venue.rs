@@ -1,6 +1,6 @@
 //! A simulated venue: its time, its faults and its log.
 
-use super::host::Host;
+use super::host::{Host, STEPS_PER_SLICE};
 use super::{Outcome, Simulation, outcome};
 use crate::python::buffer::bytes_of;
 use crate::sequencer::replica::State;
@@ -9,12 +9,31 @@ use pyo3::prelude::*;
 use simulator::host::Host as _;
 use simulator::servers::cluster::hold::HeldFault;
 use simulator::timeline::Entry;
+use simulator::timing::{Timeouts, Timing};
 use simulator::world::WorldConfig;
 use simulator::world::controlled::{Alarm, ControlledWorld};
 use std::collections::BTreeSet;
 
 /// Virtual time, kind, client or member, number and data.
 type TimelineEntry = (i64, &'static str, usize, u64, Vec<u8>);
+
+/// The fields of `seriatim.simulator._timing.Timeouts`.
+#[derive(FromPyObject)]
+struct TimeoutFields {
+    election_ns: i64,
+    stall_ns: i64,
+    tick_ns: i64,
+    liveness_ns: i64,
+    dead_process_ns: i64,
+    dead_machine_ns: i64,
+}
+
+impl From<TimeoutFields> for Timing {
+    fn from(fields: TimeoutFields) -> Self {
+        let TimeoutFields { election_ns, stall_ns, tick_ns, liveness_ns, dead_process_ns, dead_machine_ns } = fields;
+        Self::Production(Timeouts { election_ns, stall_ns, tick_ns, liveness_ns, dead_process_ns, dead_machine_ns })
+    }
+}
 
 #[pyclass(frozen, extends = Host, module = "seriatim._core.simulator")]
 pub struct Venue {
@@ -42,8 +61,12 @@ impl Venue {
 #[pymethods]
 impl Venue {
     #[new]
-    fn new(simulation: Simulation, selection: Option<Vec<u64>>) -> PyResult<PyClassInitializer<Self>> {
-        let config = simulation.config()?;
+    fn new(
+        simulation: Simulation,
+        selection: Option<Vec<u64>>,
+        timeouts: Option<TimeoutFields>,
+    ) -> PyResult<PyClassInitializer<Self>> {
+        let config = WorldConfig { timing: timeouts.map_or(Timing::Fast, Timing::from), ..simulation.config()? };
         let world = ControlledWorld::new(config, selection.map(BTreeSet::from_iter));
         let host = Host::new(Box::new(world));
         Ok(PyClassInitializer::from(host.share()).add_subclass(Self { config, host }))
@@ -61,6 +84,22 @@ impl Venue {
                     }
                 }
                 0
+            })
+        })
+    }
+
+    fn run_to(&self, py: Python, until_ns: i64, has_faults: bool) -> PyResult<bool> {
+        py.detach(|| {
+            self.with(|venue| {
+                let blocks = venue.block_count();
+                for _ in 0..STEPS_PER_SLICE {
+                    let has_news = venue.is_alarm_due() || venue.violation().is_some() || venue.block_count() > blocks;
+                    if has_news || venue.now_ns() >= until_ns {
+                        break;
+                    }
+                    venue.step_to(until_ns, has_faults);
+                }
+                venue.is_alarm_due()
             })
         })
     }

@@ -9,9 +9,9 @@ use crate::checkers::consensus::CLUSTER_ID;
 use crate::context::Context;
 use crate::environment::member_disk::WriteOutcome;
 use crate::environment::random::Random;
-use crate::environment::transport::CLOCK_RATE;
 use crate::faults::Fault;
 use crate::report::Count;
+use crate::timing::Timing;
 use cluster::catch_up::Purpose;
 use cluster::config::{ClusterConfig, EpochConfig, PRESENCE_TIMEOUT_NS};
 use cluster::consensus::StoredLog;
@@ -62,7 +62,7 @@ impl Cluster {
             self.checkpoint_committed(index, context);
         }
         self.check_disk(index, context);
-        let (config, epoch_config) = self.configs(index);
+        let (config, epoch_config) = self.configs(index, context.timing);
         let host = &mut self.hosts[index];
         let image = &host.disk.image;
         let Ok(wal) = image.recover() else { return };
@@ -85,15 +85,18 @@ impl Cluster {
             Process::Running(SimulatedMember::new(core, index, self.profile.block_bytes, has_valid_hash).into());
     }
 
-    fn configs(&self, index: usize) -> (ClusterConfig, EpochConfig) {
+    fn configs(&self, index: usize, timing: Timing) -> (ClusterConfig, EpochConfig) {
         let config = ClusterConfig {
             cluster: CLUSTER_ID,
             id: self.hosts[index].id,
             peers: self.peers_of(index),
             first_membership: self.hosts[index].first_membership,
             election_timeout_ns: self.profile.election_timeout_ns,
-            stall_timeout_ns: STALL_TIMEOUTS * self.profile.election_timeout_ns,
-            presence_timeout_ns: PRESENCE_TIMEOUT_NS / CLOCK_RATE,
+            stall_timeout_ns: match timing {
+                Timing::Fast => STALL_TIMEOUTS * self.profile.election_timeout_ns,
+                Timing::Production(timeouts) => timeouts.stall_ns,
+            },
+            presence_timeout_ns: PRESENCE_TIMEOUT_NS / timing.clock_rate(),
             retained_bytes: self.profile.retained_bytes,
             settings_digest: 0,
         };
@@ -147,6 +150,8 @@ impl Cluster {
         (host.process, host.paused_until_ns) = (next, 0);
         context.network.cut_all(index);
         self.check_disk(index, context);
+        self.detect_exit(index, context);
+        self.delay_start(index, context);
     }
 
     /// Handles the error that has ended a member's duty cycles. Only a damaged member may stop.

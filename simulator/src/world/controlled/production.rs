@@ -1,0 +1,76 @@
+//! The steps of a controlled world under production timing.
+
+use super::ControlledWorld;
+use crate::environment::random::Random;
+use crate::faults::Fault;
+use crate::host::Host;
+use crate::timeline::Entry;
+use crate::world::fault_schedule::{FaultSchedule, ScheduledFault, Trigger};
+use crate::world::scheduler::{Actor, Scheduler};
+
+/// The state that only production timing needs.
+pub(super) struct Production {
+    pub scheduler: Scheduler,
+    pub faults: FaultSchedule,
+}
+
+impl ControlledWorld {
+    /// Runs the next actor or fault, or advances time to `limit_ns` or the alarm if that comes first. Under fast timing
+    /// it runs one step, whatever the limit.
+    pub fn step_to(&mut self, limit_ns: i64, has_faults: bool) {
+        let Some(Production { scheduler, faults }) = &mut self.production else { return self.step(has_faults) };
+        let (world, next) = (&mut self.world, faults.next);
+        let origin_ns = world.now_ns() - world.context.client_clock_ns();
+        let limit_ns = limit_ns.min(origin_ns + next.latest_ns).min(self.alarm.map_or(i64::MAX, |alarm| alarm.at_ns));
+        let blocks = world.servers.log().len();
+        let actor = scheduler.step(world, limit_ns, has_faults);
+        let victim = match (next.trigger, actor) {
+            _ if world.now_ns() < origin_ns + next.earliest_ns => None,
+            (Some(Trigger::Sent), Some(Actor::Link(client))) if !world.links[client].sent.is_empty() => Some(client),
+            (Some(Trigger::Committed), _) if world.servers.log().len() > blocks => {
+                scheduler.links().find(|client| world.links[*client].awaits_committed(&world.context.checker))
+            }
+            _ => None,
+        };
+        let is_due = victim.is_some() || world.now_ns() >= origin_ns + next.latest_ns;
+        let due = is_due.then(|| (faults.pop(), Vec::from_iter(scheduler.links())));
+        match actor {
+            Some(Actor::Link(client)) => self.observe(client),
+            Some(Actor::Server(_)) => self.observe_leader(),
+            _ => {}
+        }
+        if let Some((scheduled, clients)) = due.filter(|_| has_faults && self.is_selected(next.number)) {
+            self.inject_scheduled(scheduled, victim, &clients);
+        }
+        self.renew_held();
+    }
+
+    /// Injects a fault. One of a connection hits `victim`, or else any of the open `clients`.
+    fn inject_scheduled(&mut self, scheduled: ScheduledFault, victim: Option<usize>, clients: &[usize]) {
+        let ScheduledFault { number, fault, duration_ns, seed, .. } = scheduled;
+        let Some(fault) = fault else { return self.service_fault = self.alarm.and(Some((number, seed))) };
+        // A client does not repeat a first logon that a single node refuses or interrupts.
+        if self.world.config.nodes == 1 && clients.iter().any(|client| self.world.links[*client].awaits_first_logon()) {
+            return;
+        }
+        self.schedule = Random::new(seed);
+        let member = self.choose_member(fault);
+        self.injected.push((number, fault));
+        self.timeline.push(self.world.now_ns(), Entry::Fault(number, fault, member));
+        match (fault, victim.or_else(|| self.schedule.pick(clients))) {
+            (
+                Fault::Cut | Fault::Reconnect | Fault::SlowConsumer | Fault::Corrupt | Fault::DuplicateCommand,
+                Some(client),
+            ) => self.world.inject_into_link(fault, client, duration_ns),
+            _ => self.world.inject_for((fault, member), duration_ns),
+        }
+        self.wake_servers();
+    }
+
+    /// Lets the servers react to a fault, or to its end.
+    pub(super) fn wake_servers(&mut self) {
+        if self.production.is_some() {
+            self.world.servers.wake();
+        }
+    }
+}
