@@ -2,6 +2,7 @@
 
 import logging
 import os
+import sys
 import threading
 import time
 import warnings
@@ -56,6 +57,7 @@ class Aeron:
         invoker: bool = False,
     ) -> None:
         path = dir.dir if isinstance(dir, MediaDriver) else os.fspath(dir) if dir is not None else default_dir()
+        sys.audit("seriatim.aeron.connect", path)
         check_access(path)
         if len(name.encode()) > _NAME_BYTES_MAX:
             raise ConfigurationError(

@@ -8,7 +8,8 @@ from typing import Self
 
 import numpy as np
 
-from seriatim._common.worker import AsyncCloseable, Worker
+from seriatim._common.virtual import VIRTUAL
+from seriatim._common.worker import AsyncCloseable, create_worker
 from seriatim.aeron import AeronError
 from seriatim.marketdata.base_receiver import BaseReceiver
 
@@ -26,7 +27,9 @@ class AsyncReceiver(BaseReceiver, AsyncCloseable):
     """
 
     def _start(self) -> None:
-        self._worker = Worker("receiver", self._maintain, self._close_link)
+        self._virtual_line = line = None if VIRTUAL.venue is None else VIRTUAL.venue.line(self.books)
+        steps = (self._maintain, self._close_link) if line is None else (line.open, line.close)
+        self._worker = create_worker("receiver", *steps)
         self._has_connected = self._was_current = False
         self._waiting: set[asyncio.Event] = set()
         self._stream_error: AeronError | None = None
@@ -43,12 +46,18 @@ class AsyncReceiver(BaseReceiver, AsyncCloseable):
 
     async def poll(self) -> np.ndarray:
         """Like `Receiver.poll`: return the messages that have arrived, which may be none."""
+        if self._virtual_line is not None:
+            await asyncio.sleep(0)
         await self._receive()
         self._check_usable(is_closed=self._worker.is_closed)
         return self.books.updates()
 
     async def _receive(self) -> None:
         """Apply the received packets."""
+        if self._virtual_line is not None:
+            if not self._worker.is_closed:
+                self._virtual_line.receive()
+            return
         self._check_not_forked()
         if self._worker.is_busy or self._link.is_check_due or self._stream_error is not None:
             await self._worker.run()
@@ -68,6 +77,9 @@ class AsyncReceiver(BaseReceiver, AsyncCloseable):
     async def _wait(self, deadline: float = math.inf) -> None:
         """Wait until a poll is due."""
         if self._worker.is_closed or self._worker.is_busy or self._stream_error is not None:
+            return
+        if self._virtual_line is not None:
+            await self._virtual_line.readable()
             return
         loop, waiter, is_due = asyncio.get_running_loop(), self._link.waiter, asyncio.Event()
         waiter.arm(self._until_due_s())

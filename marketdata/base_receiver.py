@@ -5,6 +5,7 @@ import time
 from collections.abc import Sequence
 from contextlib import ExitStack
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 
@@ -36,6 +37,9 @@ log = Log("seriatim.receiver")
 @with_member_aliases
 class BaseReceiver:
     """Base class of `Receiver` and `AsyncReceiver`."""
+
+    _virtual_line: Any = None
+    """In virtual time: the stream that replaces the link."""
 
     def __init__(
         self,
@@ -132,11 +136,15 @@ class BaseReceiver:
     @property
     def live_publishers(self) -> int:
         """The number of publishers that have sent on this receiver's feed in the last two seconds."""
+        if self._virtual_line is not None:
+            return int(self._virtual_line.is_open)
         return 0 if self._streams is None else sum(line.is_live for line in self._streams.lines)
 
     @property
     def is_silent(self) -> bool:
         """True if nothing has been received for two seconds, or nothing at all through the current media driver."""
+        if self._virtual_line is not None:
+            return not self._virtual_line.is_open
         self._check_not_forked()
         streams = self._link.service
         return streams is None or streams.is_silent

@@ -6,6 +6,7 @@ import time
 import numpy as np
 
 from seriatim._common.closeable import Closeable
+from seriatim._common.virtual import require_real_time
 from seriatim.aeron import AeronError
 from seriatim.marketdata.base_receiver import BaseReceiver
 
@@ -30,6 +31,7 @@ class Receiver(BaseReceiver, Closeable):
     """
 
     def _start(self) -> None:
+        require_real_time("use a blocking Receiver", "use AsyncReceiver")
         self._is_closed = self._is_watched = False
         self._connect()
         self._link.do_work()

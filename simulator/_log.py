@@ -6,6 +6,7 @@ import numpy as np
 
 from seriatim._core import simulator as core
 from seriatim.engine import EVENT, LISTING, EventArray
+from seriatim.journal import Block
 from seriatim.recorder.event_log.position import LogPosition
 from seriatim.recorder.event_log.record import Events
 from seriatim.recorder.replica import Recorded, RecordingReplica
@@ -14,8 +15,8 @@ from seriatim.recorder.replica import Recorded, RecordingReplica
 class SimulatedLog:
     """Records the committed blocks with the production recorder's replica. It omits commands without events."""
 
-    def __init__(self, venue: core.Venue) -> None:
-        self._venue = venue
+    def __init__(self, host: core.Host) -> None:
+        self.host = host
         self._replica: RecordingReplica | None = None
         self.blocks = 0
         """The number of recorded blocks."""
@@ -29,9 +30,18 @@ class SimulatedLog:
     def __len__(self) -> int:
         return len(self.positions)
 
+    @property
+    def last_seq(self) -> int:
+        """The end of the committed log."""
+        return self.seq_after(count - 1) - 1 if (count := self.host.block_count()) else 0
+
+    def seq_after(self, block: int) -> int:
+        """The first seq after a block, counted from 0."""
+        return Block(self.host.blocks(block, 1)[0]).next_seq
+
     def refresh(self) -> None:
         """Record the blocks that were committed since the last call."""
-        for block in self._venue.blocks(self.blocks):
+        for block in self.host.blocks(self.blocks):
             if self._replica is None:
                 self._replica = RecordingReplica()
             record = self._replica.record(block)

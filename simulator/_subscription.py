@@ -24,7 +24,7 @@ class SimulatedSubscription(Subscription[T]):
         self, venue: "SimulatedVenue", topics: Sequence[str], start: Start, *, events: bool = False, recipient: int = 0
     ) -> None:
         self._venue = venue
-        super().__init__(SimulatedBus(venue), topics, start=start, events=events, recipient=recipient)
+        super().__init__(SimulatedBus(venue._log), topics, start=start, events=events, recipient=recipient)
 
     def _fill(self, timeout_s: float | None) -> bool:
         poll = partial(super()._fill, 0)
@@ -38,18 +38,18 @@ class SimulatedSubscription(Subscription[T]):
 class SimulatedBus:
     """The `Bus` of a simulated venue."""
 
-    def __init__(self, venue: "SimulatedVenue") -> None:
-        self._venue = venue
+    def __init__(self, log: SimulatedLog) -> None:
+        self._log = log
 
     def monotonic(self) -> float:
-        return self._venue.now_ns / 1e9
+        return self._log.host.now_ns() / 1e9
 
     def last_seq(self) -> int:
-        return self._venue.order.seq
+        return self._log.last_seq
 
     def follow(self, from_seq: int, after: LogPosition | None, wanted: BusRequest) -> "SimulatedReader":  # noqa: ARG002
         seq, index = (from_seq, 0) if after is None else check_start(1, 0, None, after, "events")[:2]
-        return SimulatedReader(self._venue._log, seq, index)
+        return SimulatedReader(self._log, seq, index)
 
 
 class SimulatedReader:

@@ -1,9 +1,10 @@
 """A simulated venue for testing gateways and strategies. The test drives its clients and advances time."""
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Coroutine, Iterable
+from functools import cached_property
 from numbers import Real
 from os import PathLike
-from typing import Self, SupportsIndex
+from typing import Any, Self, SupportsIndex, TypeVar
 
 from seriatim._core import simulator as core
 from seriatim._transport.session_claim import NO_TAG
@@ -19,6 +20,7 @@ from seriatim.simulator._timeline import Timeline
 from seriatim.simulator._timing import read_timing
 from seriatim.simulator.client import STEPS_PER_POLL, SimulatedClient
 from seriatim.simulator.failover import FailoverVenue, MemberFault
+from seriatim.simulator.loop import VirtualLoop
 from seriatim.simulator.receiver import SimulatedReceiver
 from seriatim.simulator.services._scheduler import SERVICE_FAULTS, ServiceScheduler
 from seriatim.simulator.services._service import S, SimulatedService
@@ -35,6 +37,7 @@ from seriatim.simulator.simulation import (
     read_outcome,
 )
 
+T = TypeVar("T")
 DEFAULT_FAULTS = tuple(name for name in FAULTS if name not in ("rival", "operator"))
 """All faults except those that a test's client cannot survive alone: a session takeover and a closed venue."""
 DEFAULT_CLUSTER_FAULTS = (
@@ -177,6 +180,17 @@ class SimulatedVenue(FailoverVenue):
         self._services.add(service)
         return service
 
+    def run_async(self, program: Coroutine[Any, Any, T]) -> T:
+        """Like `asyncio.run`, in virtual time. The program's clients, receivers and followers reach this venue.
+
+        It also raises the error of a task that nobody has awaited. Threads and real sockets raise NotSimulated.
+        """
+        return self._loop.run(program)
+
+    @cached_property
+    def _loop(self) -> VirtualLoop:
+        return VirtualLoop(self.native, self.seed, self._services.on_alarm)
+
     def run(self, steps: int = 1, *, faults: bool = True) -> None:
         """Advance the simulation. Each step runs one actor and may inject a fault. It takes up to 60 µs, or up to 1 ms
         under production timing.
@@ -260,6 +274,8 @@ class SimulatedVenue(FailoverVenue):
 
     def __exit__(self, *_: object) -> None:
         self._has_ended = True
+        if "_loop" in vars(self):
+            self._loop.close()
         self.native.close()
         self._log.close()
         self._clients.clear()

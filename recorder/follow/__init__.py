@@ -8,6 +8,7 @@ from typing import Literal, ParamSpec
 
 from seriatim._aliases import add_aliases
 from seriatim._common.limits import CLIENT_TIMEOUT_S
+from seriatim._common.virtual import VIRTUAL
 from seriatim.auth._tls import resolve_ca
 from seriatim.auth.keys import resolve_key
 from seriatim.config import default_aeron_dir, driver_folder
@@ -100,7 +101,9 @@ def follow(
     timeouts = {"timeout_s": timeout_s, "reconnect_s": reconnect_s}
     check_connection({"response_channel": response_channel, "aeron_dir": aeron_dir, "user": user, **timeouts})
     source: FollowedSource
-    if channel is not None:
+    if VIRTUAL.venue is not None:
+        source = VIRTUAL.venue.source(content, *position[:2])
+    elif channel is not None:
         address = driver_folder(aeron_dir or default_aeron_dir()), check_channels(channel), response_channel
         source = RemoteSource(address, content, position, key, user, attributed=False, tls_ca=tls_ca, **timeouts)
     elif content == "order":

@@ -4,15 +4,12 @@ from collections import deque
 from collections.abc import AsyncIterator, Awaitable, Callable
 from typing import Self
 
-from seriatim._common.worker import AsyncCloseable, Worker
+from seriatim._common.worker import AsyncCloseable, create_worker
 from seriatim.recorder.event_log import SequencedEvent
 from seriatim.recorder.event_log.position import LogPosition
 from seriatim.recorder.follow.commands import SequencedCommand
 from seriatim.recorder.follow.follower import Follower, position_of
 from seriatim.recorder.follow.sources import Batch
-
-STEP_S = 0.5
-"""The longest that the worker waits for a batch. An interpreter that exits without `close` waits for the worker."""
 
 
 class AsyncFollower(AsyncCloseable):
@@ -26,7 +23,7 @@ class AsyncFollower(AsyncCloseable):
     def __init__(self, open_follower: Callable[[], Follower]) -> None:
         self._open_follower = open_follower
         self._follower: Follower | None = None
-        self._worker = Worker("follower", self._step, self._close)
+        self._worker = create_worker("follower", self._step, self._close)
         self._objects: deque[SequencedCommand | SequencedEvent] = deque()
         self.next_seq = 0
         """The seq after the last batch that was returned; 0 until the follower is open."""
@@ -42,7 +39,7 @@ class AsyncFollower(AsyncCloseable):
         if self._follower is None:
             self._follower = self._open_follower()
             return None, self._follower.next_seq, self._follower.position
-        return self._follower.wait(STEP_S), self._follower.next_seq, self._follower.position
+        return self._follower.wait(self._worker.step_s), self._follower.next_seq, self._follower.position
 
     def _close(self) -> None:
         if self._follower is not None:

@@ -5,13 +5,14 @@ from pathlib import Path
 from typing import Generic, Literal, Self, overload
 
 from seriatim._common.deferred import asyncio
-from seriatim._common.worker import AsyncCloseable, Worker
+from seriatim._common.virtual import VIRTUAL
+from seriatim._common.worker import AsyncCloseable, create_worker
 from seriatim.client._messages import SequencedMessage
 from seriatim.config import ClientConfig
 from seriatim.recorder.event_log.position import LogPosition
 from seriatim.recorder.follow.bus import VenueBus
 from seriatim.recorder.follow.messages import Item
-from seriatim.recorder.follow.subscription import STEP_S, Inbox, Start, Subscription, T, checked_timeout
+from seriatim.recorder.follow.subscription import Inbox, Start, Subscription, T, checked_timeout
 
 TIMEOUT_MIN_S = 0.001
 """Even a poll must leave the worker time to hand over its batch."""
@@ -25,7 +26,7 @@ class AsyncSubscription(AsyncCloseable, Generic[T]):
     def __init__(self, subscribe: Callable[[], Subscription[T]], start: Start) -> None:
         self._subscribe = subscribe
         self._subscription: Subscription[T] | None = None
-        self._worker = Worker("subscription", self._step, self._close)
+        self._worker = create_worker("subscription", self._step, self._close)
         self._inbox: Inbox[T] = Inbox([], None, start if isinstance(start, LogPosition) else None)
         self._filling = asyncio.Lock()
         self._is_open = False
@@ -40,7 +41,7 @@ class AsyncSubscription(AsyncCloseable, Generic[T]):
             self._subscription = self._subscribe()
             return Inbox([], None, self._subscription.position)
         start = self._subscription.position
-        return Inbox(self._subscription.receive_many(STEP_S), start, self._subscription.position)
+        return Inbox(self._subscription.receive_many(self._worker.step_s), start, self._subscription.position)
 
     def _close(self) -> None:
         if self._subscription is not None:
@@ -119,4 +120,6 @@ def subscribe_async(
     defines "now", and raises the errors of `subscribe`.
     """
     bus = VenueBus(journal, log, config)
+    if VIRTUAL.venue is not None:
+        bus = VIRTUAL.venue.bus
     return AsyncSubscription(lambda: Subscription[Item](bus, topics, start=start, events=events), start)

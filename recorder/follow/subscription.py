@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Generic, Literal, Protocol, Self, TypeAlias, TypeVar, cast, overload
 
 from seriatim._common.closeable import Closeable
+from seriatim._common.virtual import require_real_time
 from seriatim.client._messages import SequencedMessage
 from seriatim.config import ClientConfig, check_time
 from seriatim.errors import ConfigError, PositionGone
@@ -235,6 +236,7 @@ def subscribe(
         config: The venue, and a user with the role `observe`; by default a node on this machine. Beside `journal` or
             `log` it supplies the operator's key, and the node that defines "now".
     """
+    require_real_time("use a blocking subscription", "use subscribe_async")
     return Subscription[Item](VenueBus(journal, log, config), topics, start=start, events=events)
 
 

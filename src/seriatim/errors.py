@@ -80,6 +80,10 @@ class ConcurrentUse(SeriatimError):
     """Two event loops used one `AsyncClient`, or a signal handler waited for the call that it had interrupted."""
 
 
+class NotSimulated(SeriatimError):
+    """A program in virtual time has used a thread, a process or the real network, so no seed could repeat its run."""
+
+
 class Disconnected(SeriatimError):
     """The node is unreachable or has disconnected this client, or the object was closed.
 

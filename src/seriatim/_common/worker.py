@@ -7,6 +7,7 @@ from contextlib import suppress
 from typing import Any, Generic, Self, TypeVar
 
 from seriatim._common.deferred import asyncio
+from seriatim._common.virtual import VIRTUAL, require_real_time
 from seriatim.errors import UsedAfterFork
 
 T = TypeVar("T")
@@ -17,6 +18,9 @@ class Worker(Generic[T]):
 
     Each step must end in bounded time, because the interpreter waits for it at exit.
     """
+
+    step_s = 0.5
+    """The longest that a step may wait."""
 
     def __init__(self, what: str, step: Callable[[], T], close: Callable[[], None]) -> None:
         self._what, self._step, self._close = what, step, close
@@ -42,6 +46,7 @@ class Worker(Generic[T]):
         """
         if self._pid != os.getpid():
             raise UsedAfterFork(f"this {self._what} belongs to process {self._pid}; create a new one after a fork")
+        require_real_time(f"use a {self._what} that is older than the program", "create it inside the coroutine")
         async with self._lock:
             if self.is_closed:
                 return None
@@ -62,6 +67,11 @@ class Worker(Generic[T]):
         if self._closing is not None and self._pid == os.getpid():
             await _wait_done(self._closing)
             self._closing.result()
+
+
+def create_worker(what: str, step: Callable[[], T], close: Callable[[], None]) -> Worker[T]:
+    """Return a `Worker`, or in virtual time its substitute."""
+    return Worker(what, step, close) if VIRTUAL.venue is None else VIRTUAL.venue.worker(step, close)
 
 
 async def _wait_done(job: Future[Any]) -> None:

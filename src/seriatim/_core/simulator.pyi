@@ -6,10 +6,13 @@ from typing_extensions import disjoint_base
 from seriatim._core.client import Request, Session
 from seriatim._core.replica import State
 
-__all__ = ["Host", "Link", "Run", "Venue", "count_names", "fault_names"]
+__all__ = ["Host", "Link", "Run", "Venue", "count_names", "fault_names", "set_clock"]
 
 _Outcome: TypeAlias = tuple[int, int, list[tuple[str, int]], str | None]
 """The fields of a `RunResult`."""
+
+def set_clock(clock: object | None) -> object | None:
+    """In this thread, redirect `time.time` and its kin to the methods of a `VirtualClock`. Returns the previous one."""
 
 def fault_names(nodes: int) -> list[str]: ...
 def count_names(nodes: int, real_clients: bool) -> list[str]: ...
@@ -33,9 +36,9 @@ class Host:
     def now_ns(self) -> int: ...
     def violation(self) -> str | None: ...
     def add_client(self, has_fallback: bool, timeout_s: float, reconnect_s: float | None = None) -> int: ...
-    def poll(self, until_ns: int, blocks: int | None) -> tuple[list[int], bool]:
+    def poll(self, until_ns: int, blocks: int | None) -> tuple[list[int], int, bool]:
         """Let time pass, at most until `until_ns`. Return the ready descriptors, with `LOG` if the log has more than
-        `blocks`, and whether the alarm is due. Raises InvariantViolation.
+        `blocks`; the time; and whether the alarm is due. Raises InvariantViolation.
         """
     def block_count(self) -> int: ...
     def blocks(self, skipped: int, count_max: int | None = None) -> list[bytes]:

@@ -180,12 +180,14 @@ class AsyncClient(BaseClient):
         """See `Client.request`."""
         check_time("timeout_s", timeout_s := self._timeout(timeout_s))
         seq = await self.publish(topic, payload, key=key)
-        with self._replies.expecting(seq, self.session, self.epoch) as reply:
-            try:
-                async with asyncio.timeout(timeout_s):
+        try:
+            async with asyncio.timeout(timeout_s):
+                if self._virtual is not None:
+                    return await self._virtual.reply(self, seq)
+                with self._replies.expecting(seq, self.session, self.epoch) as reply:
                     return await asyncio.wrap_future(reply)
-            except TimeoutError:
-                raise self._replies.timeout_error(topic, seq, timeout_s) from None
+        except TimeoutError:
+            raise self._replies.timeout_error(topic, seq, timeout_s) from None
 
     async def wait(self, timeout_s: float) -> bool:
         """See `Client.wait`."""
@@ -217,4 +219,6 @@ class AsyncClient(BaseClient):
     async def orders(self) -> SessionOrders:
         """See `Client.orders`. The query runs in a thread."""
         last_known = LastEvent(*self._session.last_known_event)
+        if self._virtual is not None:
+            return await self._virtual.orders(self.session, last_known.number)
         return await asyncio.to_thread(live_orders, self._link.recorder_config(), self.session, last_known)

@@ -4,6 +4,7 @@ from collections.abc import Callable
 
 import numpy as np
 
+from seriatim._common.virtual import VIRTUAL
 from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim._transport.recorder_query import query_rows
 from seriatim.config import ClientConfig
@@ -28,6 +29,8 @@ def query_instruments(
     is_current: bool = True,
 ) -> np.ndarray:
     """Like `instruments`, as a LINKED_LISTING array and with the options of `query_rows`."""
+    if VIRTUAL.venue is not None:
+        return VIRTUAL.venue.instruments()
 
     def request(correlation_id: int, proof: bytes) -> InstrumentsRequest:
         return InstrumentsRequest(correlation_id=correlation_id, proof=proof, user=config.user)

@@ -7,6 +7,7 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 
+from seriatim._common.virtual import require_real_time
 from seriatim._core import client as core
 from seriatim._transport.discovery import SharedAddresses, read_addresses
 from seriatim._transport.drivers import is_driver_running
@@ -40,6 +41,9 @@ class NativeLink:
 
     def open(self) -> bool:
         """Begin to connect. Returns False if the link is open already."""
+        require_real_time(
+            "use a Link, or a client that is older than the program", "create an AsyncClient inside the coroutine"
+        )
         fallback = self.config.fallback
         check_access(self.config.aeron_dir)
         if isinstance(fallback, Fallback) and fallback.authorities is not None:

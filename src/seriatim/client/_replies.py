@@ -36,7 +36,7 @@ class Replies:
         self._logon = 0, 0
         self._is_running = False
         self._idle_at = 0.0
-        self._problem = CONNECTING
+        self._problem = ""
 
     @contextmanager
     def expecting(self, seq: int, session: int, epoch: int) -> Generator[Future[SequencedMessage]]:

@@ -5,12 +5,13 @@ import sys
 import threading
 from collections.abc import Callable, Generator, Iterable, Sequence
 from contextlib import contextmanager, suppress
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import numpy as np
 
 from seriatim._common.log import Log
 from seriatim._common.numbers import U32_MAX, U64_MAX, whole_number
+from seriatim._common.virtual import VIRTUAL
 from seriatim._core import client as core
 from seriatim._transport.session_claim import NO_TAG, Claim
 from seriatim.aeron._gate import release_at_exit
@@ -75,6 +76,8 @@ class BaseClient:
 
     _close_error: OutcomeUnknown | None = None
     """The error that an interrupted `close` could not raise."""
+    _virtual: Any = None
+    """The venue of a client that was created in virtual time."""
 
     def __init__(
         self,
@@ -106,10 +109,11 @@ class BaseClient:
         self._session = self._link.core.session(self._claim, None if last_event is None else _last_event(last_event))
 
     def _link_for(self, config: ClientConfig | None) -> NativeLink:
-        return NativeLink(config, is_shared=False)
+        self._virtual = VIRTUAL.venue
+        return NativeLink(config, is_shared=False) if self._virtual is None else self._virtual.link(config)
 
     def _new_instance(self) -> int:
-        return int.from_bytes(os.urandom(8), "little")
+        return int.from_bytes(os.urandom(8) if self._virtual is None else self._virtual.random.randbytes(8), "little")
 
     @property
     def session(self) -> int:
@@ -206,7 +210,7 @@ class BaseClient:
             raise ConfigError(
                 f"this client is connected, with session {self.session}; close it first, or create another"
             )
-        release_at_exit(self)
+        (release_at_exit if self._virtual is None else self._virtual.release_at_exit)(self)
         self._close_error = None
         return self._session.log_on()
 
@@ -243,7 +247,7 @@ class BaseClient:
         return True
 
     def __del__(self) -> None:
-        if "_session" in vars(self):
+        if "_session" in vars(self) and self._virtual is None:
             close_if_unconfirmed(self._release_at_exit, [self._session])
 
 

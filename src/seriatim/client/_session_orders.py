@@ -1,5 +1,6 @@
 """Queries a recorder for a session's live orders."""
 
+from seriatim._common.virtual import require_real_time
 from seriatim._transport.recorder_query import query_rows
 from seriatim.client._session import LastEvent, SessionOrders
 from seriatim.config import ClientConfig
@@ -12,6 +13,7 @@ def live_orders(config: ClientConfig, session: int, known: LastEvent) -> Session
 
     Raises NoRecorder, NoAnswer or FollowRefused.
     """
+    require_real_time("call the blocking orders()", "use AsyncClient")
 
     def request(correlation_id: int, proof: bytes) -> OrdersRequest:
         return OrdersRequest(

@@ -92,10 +92,10 @@ impl Host {
         })
     }
 
-    fn poll(&self, until_ns: i64, blocks: Option<usize>) -> PyResult<(Vec<i64>, bool)> {
+    fn poll(&self, until_ns: i64, blocks: Option<usize>) -> PyResult<(Vec<i64>, i64, bool)> {
         let result = self.with(|Running { host, poller }| {
             let ready = poller.poll(&mut **host, until_ns, blocks, STEPS_PER_SLICE);
-            check_invariants(&**host).map(|()| (ready, host.is_alarm_due()))
+            check_invariants(&**host).map(|()| (ready, host.now_ns(), host.is_alarm_due()))
         });
         result?.map_err(raise)
     }

@@ -1,5 +1,6 @@
 //! `seriatim._core.simulator`: complete runs, and venues whose clients the caller drives.
 
+mod clock;
 mod host;
 mod link;
 mod venue;
@@ -15,6 +16,8 @@ use std::sync::Mutex;
 
 #[pymodule(submodule)]
 pub mod simulator {
+    #[pymodule_export]
+    use super::clock::set_clock;
     #[pymodule_export]
     use super::host::Host;
     #[pymodule_export]

@@ -1,0 +1,5 @@
+"""An asyncio event loop in virtual time, on which an unchanged program trades on a simulated venue or in a backtest."""
+
+from seriatim.simulator.loop.runner import VirtualLoop
+
+__all__ = ["VirtualLoop"]

@@ -1,0 +1,74 @@
+"""The functions of `time` and `datetime`, as a program in virtual time sees them."""
+
+import math
+import os
+import sys
+import time as real
+from datetime import UTC, date, datetime, tzinfo
+from random import Random
+from typing import Any
+
+from seriatim._common.virtual import not_simulated
+from seriatim.simulator.loop.scheduler import Scheduler
+
+READS_MAX = 1_000_000
+"""A program that reads the same time this often is waiting for it to change."""
+
+
+class VirtualClock:
+    """The argument of `set_clock`. Each method gets the built-in's module or class first, and may call the built-in."""
+
+    def __init__(self, scheduler: Scheduler, random: Random) -> None:
+        self._scheduler, self._random = scheduler, random
+        self._read_ns = self._reads = 0
+
+    def time_ns(self, _: object = None) -> int:
+        now_ns = self._scheduler.now_ns()
+        self._read_ns, self._reads = now_ns, self._reads + 1 if now_ns == self._read_ns else 0
+        if self._reads == READS_MAX:
+            raise not_simulated("wait for the clock in a busy loop", "await asyncio.sleep() in that loop")
+        return now_ns
+
+    def time(self, _: object = None) -> float:
+        return self.time_ns() / 10**9
+
+    def monotonic_ns(self, _: object = None) -> int:
+        return self.time_ns() - self._scheduler.boot_ns
+
+    def monotonic(self, _: object) -> float:
+        return self.monotonic_ns() / 1e9
+
+    perf_counter, perf_counter_ns = monotonic, monotonic_ns
+
+    def sleep(self, _: object, seconds: float) -> None:
+        """Block the program while the venue runs on."""
+        if not 0 <= seconds < math.inf:
+            real.sleep(seconds)  # raises
+        self._scheduler.block(seconds)
+
+    def gmtime(self, _: object, seconds: float | None = None) -> real.struct_time:
+        return real.gmtime(self.time() if seconds is None else seconds)
+
+    def localtime(self, _: object, seconds: float | None = None) -> real.struct_time:
+        return real.localtime(self.time() if seconds is None else seconds)
+
+    def ctime(self, _: object, seconds: float | None = None) -> str:
+        return real.ctime(self.time() if seconds is None else seconds)
+
+    def strftime(self, _: object, pattern: str, moment: Any = None) -> str:
+        return real.strftime(pattern, real.localtime(self.time()) if moment is None else moment)
+
+    def now(self, kind: type[datetime], zone: tzinfo | None = None) -> datetime:
+        seconds, fraction_ns = divmod(self.time_ns(), 10**9)
+        return kind.fromtimestamp(seconds, zone).replace(microsecond=fraction_ns // 1_000)
+
+    def utcnow(self, kind: type[datetime]) -> datetime:
+        return self.now(kind, UTC).replace(tzinfo=None)
+
+    def today(self, kind: type[date]) -> date:
+        return kind.fromtimestamp(self.time())
+
+    def urandom(self, _: object, count: int) -> bytes:
+        """Seed `uuid4`, the usual idempotency key. Other callers may be making secrets."""
+        is_for_uuid = sys._getframe(1).f_globals.get("__name__") == "uuid"
+        return self._random.randbytes(count) if is_for_uuid else os.urandom(count)

@@ -1,0 +1,161 @@
+"""Runs a program in virtual time, as `asyncio.run` does in real time."""
+
+import asyncio
+import threading
+from collections.abc import Awaitable, Callable, Coroutine, Generator
+from contextlib import contextmanager, suppress
+from contextvars import copy_context
+from random import Random
+from typing import Any, NoReturn, TypeVar
+
+from seriatim._common.virtual import not_simulated
+from seriatim._core import simulator as core
+from seriatim.client import fetch_instruments
+from seriatim.errors import ConfigError, NoAnswer
+from seriatim.simulator.loop.clock import VirtualClock
+from seriatim.simulator.loop.isolation import NETWORK, PROCESS, THREAD, seeded, switched_to
+from seriatim.simulator.loop.scheduler import SPINS_MAX
+from seriatim.simulator.loop.tasks import TaskScheduler
+from seriatim.simulator.loop.venue import VirtualVenue
+
+T = TypeVar("T")
+Connect = Callable[["VirtualLoop", Callable[[], Any], Any, Any], Awaitable[tuple[asyncio.Transport, Any]]]
+"""Serves `create_connection`, given the loop, the protocol factory, the host name and the port."""
+
+
+def _refusal(what: str, advice: str) -> Any:
+    def refuse(*_: object, **__: object) -> NoReturn:
+        raise not_simulated(what, advice)
+
+    return refuse
+
+
+class VirtualLoop(TaskScheduler):
+    """The event loop of one host. `on_alarm` runs whenever the host's alarm is due."""
+
+    def __init__(
+        self, host: core.Host, seed: int, on_alarm: Callable[[], None], connect: Connect | None = None
+    ) -> None:
+        super().__init__(host, on_alarm)
+        self._random, self._connect = Random(seed), connect
+        self._venue, self._clock = VirtualVenue(self, self._random), VirtualClock(self, self._random)
+        self._context, self._thread = copy_context(), threading.get_ident()
+
+    def run(self, program: Coroutine[Any, Any, T]) -> T:
+        """Run a coroutine, and then cancel the tasks that it has left. Raises like `complete`."""
+        try:
+            result = self.complete(program)
+        except BaseException:
+            with suppress(Exception):  # most likely a consequence
+                self.finish()
+            raise
+        self.finish()
+        return result
+
+    def complete(self, program: Coroutine[Any, Any, T]) -> T:
+        """Run a coroutine; other tasks continue in the next call. Raises the first error that nobody has retrieved,
+        which is the likelier cause, or else the coroutine's.
+        """
+        if not asyncio.iscoroutine(program):
+            raise ConfigError(f"the program is {program!r}; it must be a coroutine, such as main()")
+        if self.is_running():
+            program.close()
+            raise ConfigError("this venue already runs a program; await the coroutine there")
+        self._thread, self._hangs_at_ns = threading.get_ident(), None
+        main = self.create_task(program, context=self._context)
+        try:
+            with _outer_loop_suspended(), seeded(self._random.getrandbits(32)), switched_to(self._venue, self._clock):
+                return self.run_until_complete(main)
+        except NoAnswer as error:
+            for line in () if main.done() else self.describe_waits():
+                error.add_note(line)
+            raise
+        finally:
+            for error in self.take_errors()[:1]:
+                error.add_note("This error ended a task that nobody awaited, or a callback.")
+                raise error
+
+    def finish(self) -> None:
+        """Cancel all tasks and let them clean up, and close the clients that are still open."""
+        if not self.is_running():
+            self.complete(self._clean_up())
+
+    async def _clean_up(self) -> None:
+        await self.cancel_tasks()
+        await self.shutdown_asyncgens()
+        self._asyncgens_shutdown_called = False  # the loop may run another program
+        self._venue.close_clients()
+
+    def run_other_tasks(self) -> None:
+        """Run what is due now, from within a blocking call of the current task."""
+        with _task_suspended(self):
+            for _ in range(SPINS_MAX if self._spins <= SPINS_MAX else 1):
+                self._turn(0)
+                self._spins = self._spins + 1 if self._ready else 0
+                if not self._spins:
+                    return
+
+    def close(self) -> None:
+        super().close()
+        self._venue.close()
+
+    def __del__(self) -> None:
+        """Do not warn: an open loop holds nothing but memory."""
+
+    async def create_connection(self, protocol_factory: Any, host: Any = None, port: Any = None, **options: Any) -> Any:
+        if self._connect is None or options.get("sock") is not None:
+            raise not_simulated(f"connect to {host}:{port}", NETWORK[1])
+        return await self._connect(self, protocol_factory, host, port)
+
+    def run_in_executor(self, executor: Any, func: Any, *args: Any) -> asyncio.Future[Any]:  # noqa: ARG002
+        """Refuse all but `fetch_instruments`, which has no coroutine, so that a program must give it a thread."""
+        parts = func, getattr(func, "func", None), *getattr(func, "args", ())[:1]  # `to_thread` passes a partial
+        if not any(part is fetch_instruments for part in parts):
+            raise not_simulated(*THREAD)
+        future = self.create_future()
+        future.set_result(func(*args))
+        return future
+
+    def call_soon_threadsafe(self, callback: Any, *args: Any, context: Any = None) -> asyncio.Handle:
+        if threading.get_ident() != self._thread:
+            self._callback_errors.append(error := not_simulated("be called from another thread", THREAD[1]))
+            raise error
+        return super().call_soon_threadsafe(callback, *args, context=context)
+
+    def add_signal_handler(self, sig: Any, callback: Any, *args: Any) -> None:
+        """Do nothing: no signal arrives in virtual time."""
+
+    def remove_signal_handler(self, sig: Any) -> bool:  # noqa: ARG002
+        return True
+
+    subprocess_exec = subprocess_shell = _refusal(*PROCESS)
+    add_writer = connect_read_pipe = connect_write_pipe = _refusal("wait for a real descriptor", NETWORK[1])
+    getaddrinfo = getnameinfo = create_server = create_datagram_endpoint = _refusal(*NETWORK)
+    create_unix_connection = create_unix_server = connect_accepted_socket = _refusal(*NETWORK)
+    sock_connect = sock_accept = sock_sendall = sock_sendto = sock_sendfile = _refusal(*NETWORK)
+    sock_recv = sock_recv_into = sock_recvfrom = sock_recvfrom_into = _refusal(*NETWORK)
+
+
+@contextmanager
+def _task_suspended(loop: asyncio.AbstractEventLoop) -> Generator[None]:
+    if (task := asyncio.current_task(loop)) is not None:
+        asyncio._leave_task(loop, task)
+    try:
+        yield
+    finally:
+        if task is not None:
+            asyncio._enter_task(loop, task)
+
+
+@contextmanager
+def _outer_loop_suspended() -> Generator[None]:
+    """Let a program run inside a blocking call from another event loop, such as a notebook's."""
+    if (outer := asyncio._get_running_loop()) is None:
+        yield
+        return
+    with _task_suspended(outer):
+        asyncio._set_running_loop(None)
+        try:
+            yield
+        finally:
+            asyncio._set_running_loop(outer)

@@ -1,0 +1,27 @@
+"""The switch by which clients, receivers and followers find the simulation or backtest that runs in their thread."""
+
+import threading
+from typing import Any
+
+from seriatim.errors import NotSimulated
+
+
+class Virtual(threading.local):
+    """The state of the calling thread."""
+
+    venue: Any = None
+    """The `seriatim.simulator.loop.venue.VirtualVenue` of the running loop. Its users may not import the simulator."""
+
+
+VIRTUAL = Virtual()
+
+
+def require_real_time(what: str, advice: str) -> None:
+    """Raise NotSimulated in virtual time, so that a test or a backtest never reaches a live venue."""
+    if VIRTUAL.venue is not None:
+        raise not_simulated(what, advice)
+
+
+def not_simulated(what: str, advice: str) -> NotSimulated:
+    """Return the error for something that a program cannot do in virtual time."""
+    return NotSimulated(f"a program in virtual time cannot {what}, because no seed could repeat its run; {advice}")
