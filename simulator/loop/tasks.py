@@ -1,7 +1,6 @@
 """Tasks and futures that behave alike in every run."""
 
 import asyncio
-from functools import cached_property
 from itertools import count
 from typing import Any
 
@@ -12,13 +11,13 @@ from seriatim.simulator.loop.scheduler import Scheduler
 class Numbered:
     """Hashes by a serial number, not by address. `asyncio.wait` and `TaskGroup` iterate over sets of futures."""
 
+    __slots__ = ()
     _loop: Any
-
-    @cached_property
-    def _number(self) -> int:
-        return next(self._loop.future_numbers)
+    _number: int | None = None
 
     def __hash__(self) -> int:
+        if self._number is None:
+            self._number = int(next(self._loop.future_numbers))
         return self._number
 
 

@@ -11,6 +11,8 @@ arguments go to SimulatedVenue. Without `clients` there is no background trading
 class and module. A failing test reports its seed and a timeline. It is then run again with fewer faults, to find a
 minimal failing set; `--seriatim-shrink 0` turns that off.
 
+An `async def` test with that fixture runs in virtual time, with production timing, and so do its `async def` fixtures.
+
 `node_process` is a NodeProcess: a real node with `kill()`, `pause()` and `fill_disk()`. It uses only the marker's
 `durability`.
 
@@ -18,6 +20,7 @@ minimal failing set; `--seriatim-shrink 0` turns that off.
 `nodes=3`, such as `kill_leader()` and `heal()`, and uses only the marker's `nodes`. A failing test reports its logs.
 """
 
+import inspect
 import shutil
 import sys
 import time
@@ -30,12 +33,13 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from _pytest.runner import runtestprotocol
 
+from seriatim.tools.testing._coroutines import is_async, synchronous
 from seriatim.tools.testing._shrinking import shrink_faults
 
 if TYPE_CHECKING:
     from seriatim.simulator.venue import SimulatedVenue
 
-OPTIONS = ("seeds", "faults", "clients", "durability", "nodes")
+OPTIONS = ("seeds", "faults", "clients", "durability", "nodes", "timing")
 """The marker's keyword arguments."""
 TIMELINE_LINES = 60
 SHRINK_S = 5.0
@@ -52,6 +56,8 @@ class Failure:
 
 
 VENUE: "pytest.StashKey[SimulatedVenue]" = pytest.StashKey()
+COROUTINE = pytest.StashKey[Any]()
+"""An `async def` test, before a plugin such as pytest-asyncio wraps it."""
 FAILURE = pytest.StashKey[Failure]()
 ONLY_FAULTS = pytest.StashKey[Sequence[int]]()
 """The faults to inject when a test is rerun for shrinking."""
@@ -78,7 +84,7 @@ def fault_numbers(text: str) -> list[int]:
 
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line(
-        "markers", "seriatim(seeds=1, faults=…, clients=…, durability=…, nodes=…): configure the venue of a test"
+        "markers", "seriatim(seeds=1, faults=…, clients=…, durability=…, nodes=…, timing=…): configure a test's venue"
     )
 
 
@@ -102,9 +108,38 @@ def simulated_venue(request: pytest.FixtureRequest) -> Iterator[Any]:
     seed = options["seed"]
     request.node.add_report_section("setup", "seriatim", f"seed {seed}; repeat it with --seriatim-seed {seed}")
     only_faults = request.node.stash.get(ONLY_FAULTS, request.config.getoption("--seriatim-faults"))
+    if inspect.iscoroutinefunction(test := getattr(request.node, "obj", None)):
+        request.node.stash[COROUTINE], options = test, {"timing": "production", **options}
     with SimulatedVenue(**options, only_faults=only_faults) as venue:
         request.node.stash[VENUE] = venue
         yield venue
+        if COROUTINE in request.node.stash and not venue.has_ended:
+            venue._loop.finish()
+
+
+@pytest.hookimpl(wrapper=True, tryfirst=True)
+def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> Generator[None, object, object]:
+    """Run an `async def` test of a simulated venue in virtual time."""
+    if (test := pyfuncitem.stash.get(COROUTINE, None)) is None:
+        return (yield)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(pyfuncitem, "obj", synchronous(test, pyfuncitem.stash[VENUE]._loop))
+        return (yield)
+
+
+@pytest.hookimpl(wrapper=True, tryfirst=True)
+def pytest_fixture_setup(
+    fixturedef: pytest.FixtureDef[Any], request: pytest.FixtureRequest
+) -> Generator[None, object, object]:
+    """Run the `async def` fixtures of such a test on its loop. Those with a wider scope would outlive the venue."""
+    is_simulated = request.scope == "function" and "simulated_venue" in request.fixturenames
+    if not (is_simulated and is_async(fixturedef.func) and is_async(getattr(request.node, "obj", None))):
+        return (yield)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(
+            fixturedef, "func", synchronous(fixturedef.func, request.getfixturevalue("simulated_venue")._loop)
+        )
+        return (yield)
 
 
 @pytest.hookimpl(wrapper=True)

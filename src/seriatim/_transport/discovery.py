@@ -6,6 +6,7 @@ import weakref
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
+from seriatim._common.virtual import require_real_time
 from seriatim._core import client as core
 from seriatim._transport.link_settings import learns_recorders, link_settings
 from seriatim.config import IPC, ClientConfig
@@ -83,6 +84,7 @@ class Discovery:
 
     def start(self) -> None:
         """Ask the members until `stop`, unless a link of this process does so anyway."""
+        require_real_time("query a real venue", "use AsyncClient, AsyncReceiver, follow_async or subscribe_async")
         config = self._config.current()
         if self._link is None or self._link.is_forked:
             if not _can_learn(config) or _find_shared(config):
