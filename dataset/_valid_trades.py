@@ -15,7 +15,7 @@ from seriatim.engine.state.limits import TRADES_RETAINED
 pc: Any = pyarrow.compute
 """`pyarrow.compute`, untyped because its functions are generated at import."""
 
-COLUMNS = "seq", "time", "trade_id", "instrument", "price", "quantity"
+COLUMNS = "seq", "time", "trade_id", "instrument", "price", "quantity", "reported"
 
 
 def valid_trades(source: JournalRange, last_seq: int, decimals: int) -> Iterator[pa.RecordBatch]:

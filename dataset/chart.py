@@ -64,7 +64,10 @@ def draw(series: MarketSeries, zone: tzinfo) -> Figure:
     _draw_depth(depth, series, edges, bids, asks)
     spread.stairs((asks - bids) * tick, edges, baseline=None, color=INK, linewidth=0.8)
     spread.set_ylim(bottom=np.nanmin((asks - bids) * tick, initial=0))
-    volume.stairs(series.volume, edges, fill=True, color=GREY)
+    volume.stairs(series.volume, edges, fill=True, color=GREY, label="matched")
+    if series.reported_volume.any():
+        volume.stairs(series.reported_volume, edges, fill=True, color=INK, label="reported")
+        volume.legend(loc="lower right", bbox_to_anchor=(1, 1), ncols=2, frameon=False, borderaxespad=0)
     volume.set_ylim(bottom=0)
     unit, unit_ns = next(unit for unit in UNITS if series.width_ns % unit[1] == 0)
     labels = "Price", "Depth by price", "Spread", f"Volume per {series.width_ns // unit_ns} {unit}"

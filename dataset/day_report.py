@@ -1,4 +1,4 @@
-"""The end-of-day report: open, high, low, close and volume of each instrument."""
+"""The end-of-day report: open, high, low, close, volume and VWAP of each instrument."""
 
 from collections.abc import Iterator
 from contextlib import suppress
@@ -14,7 +14,7 @@ from seriatim.dataset._valid_trades import valid_trades
 from seriatim.dataset.identity import instruments_at
 from seriatim.dataset.source import JournalRange
 from seriatim.dataset.state import JournalState
-from seriatim.dataset.tables import Table
+from seriatim.dataset.tables import DECIMALS_MAX, Table
 from seriatim.dataset.times import SECOND_NS, parse_zone
 from seriatim.engine.settings import Settings
 from seriatim.errors import InvalidMoment, PositionGone
@@ -26,6 +26,9 @@ _EXACT = Context(prec=100)
 _LAST_ZONE = timezone(timedelta(hours=-12))
 _DAY_IN_ALL_ZONES_S = 50 * 3_600
 """Time for which a date is current somewhere: from its start at UTC+14 to its end at UTC-12."""
+_OFFSET_DECIMALS = 2
+"""Decimal places beyond the tick size in the price of a reported trade, and in the VWAP."""
+_PRICES = "open", "high", "low", "close"
 _AGGREGATES = [
     ("row", "min"),
     ("row", "max"),
@@ -33,6 +36,8 @@ _AGGREGATES = [
     ("price", "max"),
     ("price", "min"),
     ("quantity", "sum"),
+    ("value", "sum"),
+    ("reported_quantity", "sum"),
 ]
 
 
@@ -43,10 +48,17 @@ class _Bar(NamedTuple):
     close: Decimal
     volume: Decimal
     trades: int
+    value: Decimal
+    reported_volume: Decimal
 
     def followed_by(self, later: "_Bar") -> "_Bar":
         prices = self.open, max(self.high, later.high), min(self.low, later.low), later.close
-        return _Bar(*prices, _EXACT.add(self.volume, later.volume), self.trades + later.trades)
+        sums = _EXACT.add(self.value, later.value), _EXACT.add(self.reported_volume, later.reported_volume)
+        return _Bar(*prices, _EXACT.add(self.volume, later.volume), self.trades + later.trades, *sums)
+
+    def columns(self, decimals: int) -> dict[str, Any]:
+        vwap = _EXACT.quantize(_EXACT.divide(self.value, self.volume), Decimal(1).scaleb(-decimals))
+        return {**self._asdict(), "vwap": vwap}
 
 
 def day_report(source: JournalRange, day: date | None = None, zone: tzinfo | None = None) -> pa.Table:
@@ -58,6 +70,7 @@ def day_report(source: JournalRange, day: date | None = None, zone: tzinfo | Non
     settings = JournalState(source, source.last_seq).engine.settings()
     sizes = (size for each in settings.instruments for size in (each.terms.tick_size, each.terms.lot_size))
     decimals = max([0, *(-int(size.as_tuple().exponent) for size in sizes)])
+    fine_decimals = min(decimals + _OFFSET_DECIMALS, DECIMALS_MAX)
     rows: list[dict[str, Any]] = []
     outside: list[str] = []
     by_zone = {zone: {each.terms.id for each in settings.instruments}} if zone else _ids_by_zone(source, day, settings)
@@ -66,15 +79,18 @@ def day_report(source: JournalRange, day: date | None = None, zone: tzinfo | Non
             datetime.fromtimestamp(ns // SECOND_NS, day_zone).date() for ns in (source.start_ns, source.end.time_ns)
         )
         if first <= (day or last) <= last:
-            rows += (row for row in _rows(source, day or last, day_zone, decimals) if row["instrument"] in ids)
+            rows += (row for row in _rows(source, day or last, day_zone, fine_decimals) if row["instrument"] in ids)
         else:
             outside.append(f"from {first} to {last} in {day_zone}")
     if outside and len(outside) == len(by_zone):
         raise InvalidMoment(f"{source.folder} has no day {day}; it runs {outside[0]}")
     names = [("day", pa.date32()), ("zone", pa.string()), ("instrument", pa.uint32()), ("symbol", pa.string())]
-    amounts = [(name, pa.decimal128(38, decimals)) for name in _Bar._fields[:-1]]
+    prices = (_EXACT.normalize(row[name]) for row in rows if row["trades"] for name in _PRICES)
+    price_decimals = max([decimals, *(-int(price.as_tuple().exponent) for price in prices)])
+    price, quantity, vwap = (pa.decimal128(38, places) for places in (price_decimals, decimals, fine_decimals))
+    totals = ("volume", quantity), ("trades", pa.int64()), ("vwap", vwap), ("reported_volume", quantity)
     rows.sort(key=lambda row: (row["symbol"], row["instrument"]))
-    return pa.Table.from_pylist(rows, pa.schema([*names, *amounts, ("trades", pa.int64())]))
+    return pa.Table.from_pylist(rows, pa.schema([*names, *((name, price) for name in _PRICES), *totals]))
 
 
 def _ids_by_zone(source: JournalRange, day: date | None, latest: Settings) -> dict[tzinfo, set[int]]:
@@ -134,15 +150,26 @@ def _rows(source: JournalRange, day: date, zone: tzinfo, decimals: int) -> Itera
         for instrument, bar in _bars(trades):
             current = table.current(instrument).id
             bars[current] = bars[current].followed_by(bar) if current in bars else bar
+    untraded = {"volume": Decimal(0), "trades": 0, "reported_volume": Decimal(0)}
     for instrument in {*bars, *(terms.id for terms in table)}:
-        values = bars[instrument]._asdict() if instrument in bars else {"volume": Decimal(0), "trades": 0}
+        values = bars[instrument].columns(decimals) if instrument in bars else untraded
         yield {"day": day, "zone": str(zone), "instrument": instrument, "symbol": table[instrument].symbol, **values}
 
 
 def _bars(trades: pa.RecordBatch) -> Iterator[tuple[int, _Bar]]:
     """The bar of each id, in the order of their first trades."""
-    numbered = pa.table(trades).append_column("row", pa.array(np.arange(len(trades))))
+    price, quantity = trades["price"], trades["quantity"]
+    factor = pa.decimal256(37, price.type.scale)  # Arrow refuses the type of a product of 38 digits each
+    numbered = (
+        pa.table(trades)
+        .append_column("row", pa.array(np.arange(len(trades))))
+        .append_column("value", pc.multiply(price.cast(factor, safe=False), quantity.cast(factor, safe=False)))
+        .append_column(
+            "reported_quantity", pc.if_else(trades["reported"].is_valid(), quantity, pa.scalar(0, quantity.type))
+        )
+    )
     for totals in numbered.group_by("instrument").aggregate(_AGGREGATES).sort_by("row_min").to_pylist():
-        first, last = (trades["price"][totals[name]].as_py() for name in ("row_min", "row_max"))
+        first, last = (price[totals[name]].as_py() for name in ("row_min", "row_max"))
         prices = first, totals["price_max"], totals["price_min"], last
-        yield totals["instrument"], _Bar(*prices, totals["quantity_sum"], totals["row_count"])
+        sums = totals["value_sum"], totals["reported_quantity_sum"]
+        yield totals["instrument"], _Bar(*prices, totals["quantity_sum"], totals["row_count"], *sums)

@@ -48,6 +48,8 @@ class MarketSeries:
     high: NDArray[np.float64]
     low: NDArray[np.float64]
     volume: NDArray[np.float64]
+    reported_volume: NDArray[np.float64]
+    """The part of `volume` that was matched elsewhere."""
     depth: NDArray[np.void]
     """The book at the end of each interval, as `DEPTH_ROW`s in ticks and lots."""
 
@@ -94,7 +96,7 @@ def market_series(
             sampler.apply(replica.release(), run.data)
         depth = np.frombuffer(sampler.finish(replica.release()), DEPTH_ROW)
     instrument = _to_common_sizes(depth, instrument, instruments)
-    bars = (np.full(len(ends_ns), initial) for initial in (np.nan, np.nan, np.nan, 0.0))
+    bars = (np.full(len(ends_ns), initial) for initial in (np.nan, np.nan, np.nan, 0.0, 0.0))
     series = MarketSeries(instrument, start_ns, width_ns, 0, *bars, depth=depth)
     return replace(series, trades=_add_trades(journal, series, ids))
 
@@ -118,8 +120,15 @@ def _to_common_sizes(depth: NDArray[np.void], latest: Instrument, instruments: I
 
 
 def _activity(journal: "Journal", current: dict[int, int]) -> dict[int, tuple[int, int, int]]:
-    """Map each current id to the count, first time and last time of its quote changes, from its first order on."""
+    """Map each current id to the count, first time and last time of its quote changes from its first order on, and of
+    its reported trades.
+    """
     activity: dict[int, tuple[int, int, int]] = {}
+
+    def add(instrument: int, times_ns: NDArray[np.int64]) -> None:
+        count, first_ns, last_ns = activity.get(instrument, (0, int(times_ns[0]), 0))
+        activity[instrument] = count + len(times_ns), min(first_ns, int(times_ns[0])), max(last_ns, int(times_ns[-1]))
+
     for batch in journal.quotes.select("time", "instrument", "bid_orders", "ask_orders").batches():
         ids, times_ns = batch["instrument"].to_numpy(), batch["time"].cast(pa.int64()).to_numpy()
         orders = batch["bid_orders"].fill_null(0).to_numpy() + batch["ask_orders"].fill_null(0).to_numpy()
@@ -128,8 +137,12 @@ def _activity(journal: "Journal", current: dict[int, int]) -> dict[int, tuple[in
             if instrument not in activity:
                 rows = rows[np.logical_or.accumulate(orders[rows] > 0)]
             if len(rows):
-                count, first_ns, last_ns = activity.get(instrument, (0, int(times_ns[rows[0]]), 0))
-                activity[instrument] = count + len(rows), first_ns, max(last_ns, int(times_ns[rows[-1]]))
+                add(instrument, times_ns[rows])
+    for batch in journal.trades.select("time", "instrument", "reported").batches():
+        reported = batch.drop_null()
+        ids, times_ns = reported["instrument"].to_numpy(), reported["time"].cast(pa.int64()).to_numpy()
+        for each in np.unique(ids).tolist():
+            add(current[each], times_ns[ids == each])
     return activity
 
 
@@ -144,6 +157,8 @@ def _add_trades(journal: "Journal", series: MarketSeries, ids: list[int]) -> int
         np.fmax.at(series.high, intervals, prices)
         np.fmin.at(series.low, intervals, prices)
         np.add.at(series.volume, intervals, quantities[is_wanted])
+        is_reported = batch["reported"].is_valid().to_numpy(zero_copy_only=False)
+        np.add.at(series.reported_volume, intervals, (quantities * is_reported)[is_wanted])
         is_last = np.diff(intervals, append=-1) != 0
         series.last[intervals[is_last]] = prices[is_last]
         count += len(intervals)

@@ -14,7 +14,6 @@ from seriatim.engine.commands import (
     Command,
     Instrument,
     NewOrder,
-    ReduceOrder,
     ReplaceOrder,
     SetUserStatus,
 )
@@ -40,6 +39,12 @@ _WIRE_NAMES = {
     "post_only": "instructions",
 }
 """Schema field names, by command attribute, where the two differ."""
+_WIRE_NAMES_BY_MESSAGE: dict[type[sbe.Message], dict[str, str]] = {
+    sbe.ReduceOrder: {"quantity": "reduce_qty"},
+    sbe.ReportTrade: {"price": "last_px", "quantity": "last_qty"},
+    sbe.ReportExecution: {},
+}
+"""Replaces `_WIRE_NAMES` for these messages."""
 
 _FLAGS = {"post_only", "on", "engaged", "restarts"}
 assert sbe.ExecInst.POST_ONLY == 1, "the only instruction, so a bool can represent the set"
@@ -78,12 +83,10 @@ def command_body(command: Command) -> bytes:
         frame["calendar"] = name_bytes("calendar", command.calendar, frame["calendar"].itemsize)
     if isinstance(command, SetCalendar):
         frame["zone"] = name_bytes("zone", command.zone, frame["zone"].itemsize)
-    integer_fields = _integer_fields(message)
+    integer_fields, wire_names = _integer_fields(message), _WIRE_NAMES_BY_MESSAGE.get(message, _WIRE_NAMES)
     for field in fields(command):
         name, value = field.name, getattr(command, field.name)
-        wire_name = (
-            "reduce_qty" if isinstance(command, ReduceOrder) and name == "quantity" else _WIRE_NAMES.get(name, name)
-        )
+        wire_name = wire_names.get(name, name)
         if isinstance(command, ReplaceOrder) and name == "cl_ord_id" and value is None:
             value = 0  # 0 means that the order keeps its client order id
         # A plain order's message has no fields for the extended attributes, which all have their defaults.

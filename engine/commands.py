@@ -27,6 +27,7 @@ from seriatim.schemas import (
     SelfTradePrevention,
     Side,
     TimeInForce,
+    TradeKind,
     TradingPhase,
     UserAction,
 )
@@ -343,6 +344,29 @@ class BustTrade:
 
 
 @dataclass(frozen=True, slots=True)
+class ReportTrade:
+    """Records a trade that was matched elsewhere. It adds volume, and changes no order or position.
+
+    `price` is the nearest tick, and `price_offset` the rest in hundredths of a tick, from -50 to 50.
+    """
+
+    instrument: int
+    price: int
+    quantity: int
+    kind: TradeKind = TradeKind.OTHER
+    aggressor: Side | OptionalSide = OptionalSide.BOTH
+    price_offset: int = 0
+
+
+@dataclass(frozen=True, slots=True)
+class ReportExecution:
+    """A `ReduceOrder` with the reason `EXECUTED`, for an order that took part in a reported trade."""
+
+    orig_cl_ord_id: int
+    quantity: int
+
+
+@dataclass(frozen=True, slots=True)
 class SetLimits:
     """Replaces all limits of a session or an account; None disables a limit. A rate limit needs both `rate_interval_ns`
     and `messages_max`.
@@ -412,6 +436,8 @@ Command = (
     | ClearSchedule
     | CalendarCommand
     | BustTrade
+    | ReportTrade
+    | ReportExecution
     | SetLimits
     | SetPosition
     | SetKillSwitch

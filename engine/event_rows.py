@@ -120,7 +120,7 @@ Some kinds reuse fields. Fill and bust: the trade id in `orig_cl_ord_id`. Mass c
 command's id in `account`. Extended order, with 0 for none: `stop_price` in `contra_order_id`, `display_quantity` in
 `contra_leaves`, `minimum_quantity` in `contra_cl_ord_id`, `expire_time_ns` in `orig_cl_ord_id`, `self_trade_group` in
 `contra_session`, instructions in `template_id`, `self_trade_prevention` in `reason`. `EventArray` has a named accessor
-for each.
+for each. A reported trade is a fill whose order ids are 0, with its `TradeKind` in `reason`.
 """
 
 EventValues = namedtuple("EventValues", EVENT.names or (), rename=False)  # noqa: PYI024  the names are those of the dtype

@@ -84,7 +84,8 @@ class Party:
 @dataclass(frozen=True, slots=True)
 class Filled(Stamped):
     """A trade at the resting order's price or the auction price. In an engine's own events `contra` is the maker, or
-    the seller in an auction; in events delivered by the bus it is None.
+    the seller in an auction; in events delivered by the bus it is None. A reported trade has no parties: `contra` is
+    None, and all fields of `own` are 0.
     """
 
     own: Party
@@ -260,7 +261,7 @@ class BustedParty:
 @dataclass(frozen=True, slots=True)
 class TradeBusted(Stamped):
     """A trade was voided; the orders are unchanged. `own` is the taker, or the buyer in an auction, and `side` is its
-    side. `contra` is None in events delivered by the bus.
+    side. `contra` is None in events delivered by the bus, and for a reported trade.
     """
 
     trade_id: int

@@ -53,7 +53,8 @@ def earlier_orders(events: np.ndarray) -> list[int]:
     """Return the ids of the pre-existing orders that `events` change."""
     changed = events["order_id"][np.isin(events["kind"], _CHANGES)]
     makers = events["contra_order_id"][np.isin(events["kind"], _TRADES)]
-    return np.setdiff1d(np.concatenate((changed, makers)), accepts(events)["order_id"]).tolist()
+    ids = np.concatenate((changed, makers))  # 0 for a reported trade
+    return np.setdiff1d(ids[ids != 0], accepts(events)["order_id"]).tolist()
 
 
 def states_after(events: np.ndarray, earlier: Iterable[OrderState]) -> dict[int, OrderState]:

@@ -100,7 +100,7 @@ def _extended_words(e: AcceptedExtended) -> list[int]:
 
 
 def _filled_words(e: Filled) -> list[int]:
-    own, contra = e.own, e.contra
+    own, contra = e.own, e.contra if e.own.order_id else e.own  # both parties of a reported trade are zeros
     assert contra is not None, "only the engine's two-sided events are hashed"
     head = _head(EventKind.FILLED, e.instrument, e.side, e.liquidity == Liquidity.AUCTION)
     taker = [own.order_id, own.cl_ord_id, own.leaves]
@@ -141,10 +141,11 @@ def _refreshed_words(e: Refreshed) -> list[int]:
 
 
 def _busted_words(e: TradeBusted) -> list[int]:
-    assert e.contra is not None, "only the engine's two-sided events are hashed"
+    contra = e.contra if e.own.order_id else e.own
+    assert contra is not None, "only the engine's two-sided events are hashed"
     head = _head(EventKind.TRADE_BUSTED, e.instrument, e.side)
-    orders = [e.own.order_id, e.contra.order_id]
-    return [head, e.own.session | e.contra.session << 32, e.trade_id, *orders, e.price, e.quantity, 0]
+    orders = [e.own.order_id, contra.order_id]
+    return [head, e.own.session | contra.session << 32, e.trade_id, *orders, e.price, e.quantity, 0]
 
 
 _WORDS: dict[type[Event], Callable[[Any], list[int]]] = {

@@ -68,7 +68,7 @@ def orders(rows: np.ndarray) -> Columns:
 
 
 def trades(rows: np.ndarray) -> Columns:
-    """Return a row for each trade, and a row with negative quantity for each bust."""
+    """Return a row for each trade, and a row with negative quantity for each bust. A reported trade has orders 0."""
     rows, is_busted = _trades_and_busts(rows)
     is_buy = rows["side"] == Side.BUY
     own, contra = rows["order_id"], rows["contra_order_id"]
@@ -83,8 +83,8 @@ def trades(rows: np.ndarray) -> Columns:
 
 
 def executions(rows: np.ndarray) -> Columns:
-    """Return a row for each side of each trade, and rows with negative quantity for each bust."""
-    rows, is_busted = _trades_and_busts(rows)
+    """Return a row for each side of each matched trade, and rows with negative quantity for each bust."""
+    rows, is_busted = _trades_and_busts(rows, where=rows["order_id"] != 0)
     taker_liquidity, maker_liquidity = (
         rows["liquidity"],
         np.where(rows["liquidity"] == Liquidity.REMOVED, Liquidity.ADDED, rows["liquidity"]),
@@ -107,9 +107,9 @@ def executions(rows: np.ndarray) -> Columns:
 TABLES = {"orders": orders, "executions": executions, "trades": trades}
 
 
-def _trades_and_busts(rows: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+def _trades_and_busts(rows: np.ndarray, *, where: np.ndarray | bool = True) -> tuple[np.ndarray, np.ndarray]:
     """Return the trades and busts, and a mask of the busts."""
-    rows = rows[np.isin(rows["kind"], (EventKind.FILLED, EventKind.TRADE_BUSTED))]
+    rows = rows[np.isin(rows["kind"], (EventKind.FILLED, EventKind.TRADE_BUSTED)) & where]
     return rows, rows["kind"] == EventKind.TRADE_BUSTED
 
 

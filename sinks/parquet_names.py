@@ -13,8 +13,10 @@ SCHEMA = pa.schema((name, pa.string()) for name in ("user", "session_name", "cli
 def names_of(tables: dict[str, Columns], attribution: bytes) -> dict[str, pa.RecordBatch]:
     """Return the text columns for the rows of each table in `history.TABLES`."""
     orders, executions = (_names(tables[name], attribution) for name in ("orders", "executions"))
-    is_buy = np.asarray(tables["executions"]["side"] == "buy", bool)  # each trade has one execution of each side
-    sides = {"buy": executions.filter(is_buy), "sell": executions.filter(~is_buy)}
+    is_buy = np.asarray(tables["executions"]["side"] == "buy", bool)  # a matched trade has an execution of each side
+    is_matched = tables["trades"]["buy_order"] != 0
+    matched = pa.array(np.cumsum(is_matched) - 1, mask=~is_matched)
+    sides = {"buy": executions.filter(is_buy).take(matched), "sell": executions.filter(~is_buy).take(matched)}
     trades = {f"{side}_{name}": rows[name] for side, rows in sides.items() for name in SCHEMA.names}
     return {"orders": orders, "executions": executions, "trades": pa.record_batch(trades)}
 

@@ -53,7 +53,8 @@ GIVEN_SIDES = """
 """
 UNDONE_SIDES = """
     WITH sides AS (
-        SELECT trade_id, order_id, session, instrument, side, price, quantity FROM seriatim.busts WHERE seq >= %(seq)s
+        SELECT trade_id, order_id, session, instrument, side, price, quantity FROM seriatim.busts
+        WHERE seq >= %(seq)s AND order_id <> 0
         UNION ALL
         SELECT trade_id, order_id, session, trades.instrument, side, trades.price, -trades.quantity
         FROM seriatim.trades CROSS JOIN LATERAL (VALUES (buy_order), (sell_order)) AS parties (order_id)
@@ -93,7 +94,8 @@ def write_events(connection: Connection, events: Events) -> None:
     trades = events.rows[np.isin(events.rows["kind"], (EventKind.FILLED, EventKind.TRADE_BUSTED))]
     if len(trades):
         _write_trades(connection, trades)
-        _write_sides(connection, trades)
+        _write_sides(connection, trades[trades["order_id"] != 0])
+        _write_busts(connection, trades[trades["order_id"] == 0])  # of reported trades, so that they can be undone
 
 
 def load_baseline(connection: Connection, baseline: Baseline) -> None:
@@ -168,13 +170,17 @@ def _write_sides(connection: Connection, trades: np.ndarray) -> None:
     makers["side"] = Side.BUY + Side.SELL - trades["side"]
     sides = np.concatenate((trades, makers))
     is_bust = sides["kind"] == EventKind.TRADE_BUSTED
-    if is_bust.any():
-        # A bust's row has the trade id in `orig_cl_ord_id`.
-        fields = ["orig_cl_ord_id", "order_id", "seq", "session", "instrument", "side", "price", "quantity"]
-        _copy(connection, "busts", sides[is_bust][fields].tolist())
+    _write_busts(connection, sides)
     columns = [sides[name] for name in ("orig_cl_ord_id", "order_id", "session", "instrument", "side")]
     columns.append(np.where(is_bust, -sides["quantity"], sides["quantity"]))
     connection.execute((GIVEN_SIDES + ADD_TO_POSITIONS).encode(), [_array(column.tolist()) for column in columns])
+
+
+def _write_busts(connection: Connection, sides: np.ndarray) -> None:
+    if len(busts := sides[sides["kind"] == EventKind.TRADE_BUSTED]):
+        # A bust's row has the trade id in `orig_cl_ord_id`.
+        fields = ["orig_cl_ord_id", "order_id", "seq", "session", "instrument", "side", "price", "quantity"]
+        _copy(connection, "busts", busts[fields].tolist())
 
 
 def _copy(connection: Connection, table: str, rows: Iterable[Sequence[Any]]) -> None:

@@ -1,16 +1,20 @@
 """Operator commands on instruments and trades."""
 
-from seriatim.engine.commands import BustTrade, Instrument, SetInstrumentRules
-from seriatim.engine.events import Administered, BustedParty, InstrumentDefined, TradeBusted
+from seriatim.engine.commands import BustTrade, Instrument, ReportTrade, SetInstrumentRules
+from seriatim.engine.events import Administered, BustedParty, Filled, InstrumentDefined, Party, TradeBusted
 from seriatim.engine.reference.risk import update_positions
-from seriatim.engine.state.engine_state import Book, EngineState
+from seriatim.engine.state.engine_state import Book, EngineState, Trade
+from seriatim.engine.state.enum_sets import is_member
 from seriatim.engine.state.limits import (
     ASSIGNED_ID_MAX,
+    PRICE_MAX,
+    PRICE_OFFSET_MAX,
+    QUANTITY_MAX,
     TRADES_RETAINED,
 )
 from seriatim.engine.state.rejection import check
 from seriatim.engine.state.validation import is_valid_instrument, is_valid_rules, sizes_of
-from seriatim.schemas import RejectReason
+from seriatim.schemas import Liquidity, OptionalSide, RejectReason, Side, TradeKind
 
 
 def define(state: EngineState, session: int, terms: Instrument) -> None:
@@ -44,6 +48,24 @@ def skip_ids(state: EngineState, last: int) -> bool:
     return True
 
 
+def report(state: EngineState, session: int, command: ReportTrade) -> None:
+    """Record a trade without parties."""
+    instrument, price, quantity, offset = command.instrument, command.price, command.quantity, command.price_offset
+    state.listed_book(instrument)
+    check(is_member(command.aggressor, OptionalSide), RejectReason.INVALID_SIDE)
+    check(is_member(command.kind, TradeKind) and command.kind != TradeKind.MATCHED, RejectReason.MALFORMED)
+    check(1 <= price <= PRICE_MAX and abs(offset) <= PRICE_OFFSET_MAX, RejectReason.INVALID_PRICE)
+    check(1 <= quantity <= QUANTITY_MAX, RejectReason.INVALID_QUANTITY)
+    state.last_trade_id += 1
+    side, liquidity = (
+        (Side(command.aggressor), Liquidity.REMOVED) if command.aggressor else (Side.BUY, Liquidity.AUCTION)
+    )
+    terms, parties = (instrument, price, quantity, side), ((0, 0), (0, 0), (0, 0), (0, 0))
+    state.trades.append(Trade(state.last_trade_id, *terms, *parties, kind=command.kind, price_offset=offset))
+    state.emit(Administered(141, instrument, session))  # template id of ReportTrade
+    state.emit(Filled(Party(0, 0, 0, 0), None, price, quantity, instrument, side, liquidity, state.last_trade_id))
+
+
 def bust(state: EngineState, command: BustTrade) -> None:
     """Void a trade: reverse its effect on positions and change nothing else."""
     matches = [
@@ -52,6 +74,9 @@ def bust(state: EngineState, command: BustTrade) -> None:
     check(len(matches) == 1, RejectReason.UNKNOWN_TRADE)
     trade = matches[0]
     trade.busted = True
-    update_positions(state, trade, -trade.quantity)
     own, contra = map(BustedParty, trade.order_ids, trade.cl_ord_ids, trade.sessions)
+    if trade.kind == TradeKind.MATCHED:
+        update_positions(state, trade, -trade.quantity)
+    else:
+        contra = None
     state.emit(TradeBusted(trade.trade_id, own, contra, trade.price, trade.quantity, trade.instrument, trade.side))

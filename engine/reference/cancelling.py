@@ -37,10 +37,10 @@ def reduce_by(state: EngineState, order: Order, quantity: int, reason: CancelRea
     state.emit(Reduced(*ids, quantity, order.leaves, order.session, order.instrument, reason))
 
 
-def reduce(state: EngineState, order: Order, quantity: int) -> None:
-    """Execute a `ReduceOrder`."""
+def reduce(state: EngineState, order: Order, quantity: int, reason: CancelReason) -> None:
+    """Execute a `ReduceOrder` or a `ReportExecution`."""
     check(1 <= quantity <= QUANTITY_MAX, RejectReason.INVALID_QUANTITY)
-    reduce_by(state, order, quantity, CancelReason.REQUESTED)
+    reduce_by(state, order, quantity, reason)
 
 
 def mass_cancel(state: EngineState, session: int, command: MassCancel) -> None:

@@ -17,6 +17,8 @@ from seriatim.engine.commands import (
     NewOrder,
     ReduceOrder,
     ReplaceOrder,
+    ReportExecution,
+    ReportTrade,
     SchedulePhase,
     SetHalt,
     SetInstrumentRules,
@@ -39,7 +41,7 @@ EXTENDED = 15
 CONFIGURE_SESSION = 16
 DEFINE_INSTRUMENT = 60
 REPLACE_EXTENDED = 111
-# `struct` layouts by template id, from logic versions 1, 3, 4 and 7 on. `BUILDERS` shows the command of each id.
+# `struct` layouts by template id, from logic versions 1, 3, 4, 7 and 8 on. `BUILDERS` shows the command of each id.
 LAYOUTS_FROM_V1 = {
     NEW_ORDER: "<QqqIIBBB",
     11: "<Q",
@@ -69,6 +71,7 @@ LAYOUTS_FROM_V7 = LAYOUTS_FROM_V4 | {
     118: "<I",
 }
 LAYOUTS_FROM_V7 |= {130: "<Ii", 131: "<IBIB", 132: "<16s48sI", 133: "<I16s"}
+LAYOUTS_FROM_V8 = LAYOUTS_FROM_V7 | {141: "<qqIBBb", 142: "<Qq"}
 
 
 def rules(instrument_id: int, *values: int) -> SetInstrumentRules:
@@ -145,6 +148,8 @@ BUILDERS: dict[int, Callable[..., Command]] = {
     133: lambda instrument_id, calendar: AssignCalendar(instrument_id, name_of(calendar)),
     117: lambda instrument_id, *terms: AmendInstrument(instrument_id, instrument(*terms)),
     118: DelistInstrument,
+    141: lambda price, lots, book, side, kind, offset: ReportTrade(book, price, lots, kind, side, offset),
+    142: ReportExecution,
 }
 """By template id: builds the command from the message's fields, in wire order."""
 
@@ -155,7 +160,9 @@ def layouts(logic_version: int) -> dict[int, str]:
         return LAYOUTS_FROM_V1
     if logic_version < 4:
         return LAYOUTS_FROM_V3
-    return LAYOUTS_FROM_V4 if logic_version < 7 else LAYOUTS_FROM_V7
+    if logic_version < 7:
+        return LAYOUTS_FROM_V4
+    return LAYOUTS_FROM_V7 if logic_version < 8 else LAYOUTS_FROM_V8
 
 
 def decode(body: bytes, logic_version: int = 4) -> Command:

@@ -20,6 +20,8 @@ from seriatim.engine.commands import (
     NewOrder,
     ReduceOrder,
     ReplaceOrder,
+    ReportExecution,
+    ReportTrade,
     SchedulePhase,
     SetHalt,
     SetInstrumentRules,
@@ -56,7 +58,7 @@ from seriatim.engine.reference.order_entry import new_order
 from seriatim.engine.reference.replacing import replace
 from seriatim.engine.reference.snapshot import load, save
 from seriatim.engine.state.engine_state import EngineState
-from seriatim.engine.state.limits import FRAME_STEPS_MAX
+from seriatim.engine.state.limits import FRAME_STEPS_MAX, TRADES_RETAINED
 from seriatim.engine.state.rejection import Rejection, check
 from seriatim.engine.state.task import defer, run
 from seriatim.engine.values import I64, U32, checked_int, tenant_name
@@ -82,15 +84,20 @@ class ReferenceEngine:
 
     def follow_logic(self, version: int) -> None:
         state = self._state
-        if (version < 5 and state.users) or (
-            version < 7
-            and (
-                state.tenants
-                or state.statuses
-                or state.calendars
-                or state.calendar_draft
-                or state.skipped_trade_ids
-                or state.retired
+        has_reported = any(trade.kind for trade in state.trades[-TRADES_RETAINED:])
+        if (
+            (version < 5 and state.users)
+            or (version < 8 and has_reported)
+            or (
+                version < 7
+                and (
+                    state.tenants
+                    or state.statuses
+                    or state.calendars
+                    or state.calendar_draft
+                    or state.skipped_trade_ids
+                    or state.retired
+                )
             )
         ):
             raise FieldOutOfRangeError("logic_version", version, "a version that supports the features in use")
@@ -240,7 +247,11 @@ def _dispatch(state: EngineState, session: int, command: Command, template: int)
         case CancelOrder():
             cancelling.cancel(state, resolve_order(state, session, command), CancelReason.REQUESTED)
         case ReduceOrder(orig_cl_ord_id, quantity):
-            cancelling.reduce(state, state.find(session, orig_cl_ord_id), quantity)
+            cancelling.reduce(state, state.find(session, orig_cl_ord_id), quantity, CancelReason.REQUESTED)
+        case ReportExecution(orig_cl_ord_id, quantity):
+            cancelling.reduce(state, state.find(session, orig_cl_ord_id), quantity, CancelReason.EXECUTED)
+        case ReportTrade():
+            administration.report(state, session, command)
         case ReplaceOrder():
             replace(state, resolve_order(state, session, command), command, extended=template == REPLACE_EXTENDED)
         case MassCancel():
@@ -284,7 +295,7 @@ def _referenced_cl_ord_id(command: Command) -> int:
     match command:
         case NewOrder():
             return command.cl_ord_id
-        case CancelOrder() | ReduceOrder() | ReplaceOrder():
+        case CancelOrder() | ReduceOrder() | ReplaceOrder() | ReportExecution():
             return command.orig_cl_ord_id
         case _:
             return 0

@@ -13,7 +13,7 @@ from seriatim.engine.state.validation import OPERATOR, is_user_name
 from seriatim.schemas import RejectReason, RiskScope, UserAction
 
 SET_USER_STATUS = 112
-ADMINISTRATION = {*range(60, 70), 117, 118, *range(130, 134), SET_USER_STATUS}
+ADMINISTRATION = {*range(60, 70), 117, 118, *range(130, 134), 141, 142, SET_USER_STATUS}
 """Template ids of the operator commands."""
 CHANGES: dict[int, dict[str, bool]] = {
     UserAction.DISABLE: {"disabled": True},

@@ -10,7 +10,7 @@ from seriatim.engine.state.order import Order
 from seriatim.engine.state.rejection import check
 from seriatim.engine.state.task import Task
 from seriatim.engine.state.timetable import Timetable
-from seriatim.schemas import AssignedKind, RejectReason, RiskScope, Side, TradingPhase
+from seriatim.schemas import AssignedKind, RejectReason, RiskScope, Side, TradeKind, TradingPhase
 
 
 @dataclass
@@ -63,6 +63,8 @@ class Trade:
     sessions: tuple[int, int]
     accounts: tuple[int, int]
     busted: bool = False
+    kind: TradeKind = TradeKind.MATCHED
+    price_offset: int = 0
 
 
 @dataclass

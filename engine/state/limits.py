@@ -43,3 +43,5 @@ RATE_INTERVAL_MAX_NS = 3_600_000_000_000
 GRACE_MAX_NS = 86_400_000_000_000
 
 add_aliases(globals())
+PRICE_OFFSET_MAX = 50
+"""Half a tick, in the hundredths of a reported trade's price offset."""

@@ -20,7 +20,7 @@ EXACT = Context(prec=100)
 PRICES = {"price", "stop_price", "request_price", "trade_price", "bid_price", "ask_price"}
 ENUMS = {"side": Side, "ord_type": schemas.OrdType, "time_in_force": schemas.TimeInForce}
 REJECTS = {10: "rejected", 15: "rejected", 11: "cancel_rejected", 110: "cancel_rejected", 12: "reduce_rejected"}
-REJECTS |= {13: "replace_rejected", 111: "replace_rejected"}
+REJECTS |= {13: "replace_rejected", 111: "replace_rejected", 142: "reduce_rejected"}
 """The kind of a reject, by the template of its command."""
 
 
@@ -65,6 +65,7 @@ class ReferenceTables:
         self._live: dict[int, Row] = {}
         self._http_orders = set[int]()
         self._parties: dict[int, list[Row]] = {}
+        self._reports: dict[int, Any] = {}
         self._quotes: dict[int, Row] = {}
         with JournalReader(journal) as reader:
             for block in reader:
@@ -166,7 +167,11 @@ class ReferenceTables:
         shared = {"trade_id": event.trade_id, "instrument": event.instrument}
         trade = {**shared, "event": number, "price": event.price, "quantity": quantity}
         trade["aggressor"] = name(event.side) if is_fill and not is_auction else None
-        for index, party in enumerate((event.own, event.contra)):
+        if event.contra is None:
+            report = self._reports.setdefault(event.trade_id, decode(self._body, self._replica._logic_version))
+            trade["price"] += Decimal(report.price_offset) / 100
+            trade["reported"] = name(report.kind, schemas.TradeKind)
+        for index, party in enumerate((event.own, event.contra) if event.contra else ()):
             if is_fill:
                 order = self._live[party.order_id]
                 order |= {"filled_quantity": order["filled_quantity"] + quantity, "leaves_quantity": party.leaves}

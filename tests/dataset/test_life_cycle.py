@@ -60,16 +60,16 @@ def report(folder: Path, *options: str) -> list[str]:
 
 def test_a_report_covers_the_calendar_day_across_an_amendment_and_omits_a_trade_busted_later(folder: Path):
     assert report(folder, "--day", "2026-11-01", "--csv") == [
-        "day,zone,instrument,symbol,open,high,low,close,volume,trades",
-        "2026-11-01,America/New_York,3,'=OAK,10,11.005,9,10.505,310,4",
-        "2026-11-01,America/New_York,2,ELM,,,,,0,0",
+        "day,zone,instrument,symbol,open,high,low,close,volume,trades,vwap,reported_volume",
+        "2026-11-01,America/New_York,3,'=OAK,10,11.005,9,10.505,310,4,10.62419,0",
+        "2026-11-01,America/New_York,2,ELM,,,,,0,0,,0",
     ]
 
 
 def test_a_report_defaults_to_the_last_day_and_uses_historical_symbols(folder: Path):
     (row,) = map(json.loads, report(folder, "--zone", "UTC", "--json"))
     assert (row["day"], row["open"], row["close"], row["volume"]) == ("2026-11-02", "10.505", "20", "600")
-    assert report(folder, "--day", "2026-10-31")[-1].split()[2:] == ["1", "OAK", "5", "5", "5", "5", "1", "1"]
+    assert report(folder, "--day", "2026-10-31")[-1].split()[2:] == ["1", "OAK", "5", "5", "5", "5", "1", "1", "5", "0"]
     with pytest.raises(InvalidMoment, match="from 2026-10-31 to 2026-11-02"):
         day_report(open_journal(folder).source, date(2026, 11, 3))
 
@@ -83,7 +83,7 @@ def test_a_batch_is_held_back_for_as_long_as_its_trades_can_be_busted(tmp_path: 
     for segment in (*trades, later, [entry(tuesday, 1, BustTrade(3))], later, later):
         entries += segment
         write(tmp_path / "journal", entries)
-    assert report(tmp_path / "journal", "--day", "2026-01-05", "--csv")[-1] == "2026-01-05,UTC,1,OAK,2,2,1,1,2,2"
+    assert report(tmp_path / "journal", "--day", "2026-01-05", "--csv")[-1] == "2026-01-05,UTC,1,OAK,2,2,1,1,2,2,1.5,0"
 
 
 def test_history_keeps_its_prices_and_positions_add_up(folder: Path):

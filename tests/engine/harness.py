@@ -132,6 +132,8 @@ def summarize(event: Event) -> str:  # noqa: C901, PLR0911, PLR0912  one arm per
             return f"{event.cl_ord_id} accepted"
         case Rejected():
             return f"rejected: {event.reason.name}"
+        case Filled(contra=None):
+            return f"trade {event.trade_id} reported: {event.quantity} @ {event.price}"
         case Filled(own, contra):
             assert contra is not None
             verb = "buys" if event.side == Side.BUY else "sells"
@@ -160,6 +162,8 @@ def summarize(event: Event) -> str:  # noqa: C901, PLR0911, PLR0912  one arm per
             return f"uncrossed {event.volume} @ {event.price}"
         case Administered():
             return f"done: {event.template_id} for {event.id}"
+        case TradeBusted(contra=None):
+            return f"reported trade {event.trade_id} busted"
         case TradeBusted(trade_id, own, contra):
             assert contra is not None
             return f"trade {trade_id} of {own.cl_ord_id} and {contra.cl_ord_id} busted"

@@ -24,6 +24,8 @@ from seriatim.engine import (
     NewOrder,
     ReduceOrder,
     ReplaceOrder,
+    ReportExecution,
+    ReportTrade,
     SchedulePhase,
     SetHalt,
     SetInstrumentRules,
@@ -315,6 +317,12 @@ def checked_replacement(c: Chooser) -> ReplaceOrder:
     )
 
 
+def reported_trade(c: Chooser) -> ReportTrade:
+    terms = instrument(c), mostly(c, [99, 100, 101], EXTREMES), mostly(c, [1, 2, 3], EXTREMES)
+    kind, aggressor = mostly(c, [1, 2, 3, 4], [0, 5]), mostly(c, [0, 1, 2], [3])
+    return ReportTrade(*terms, kind, aggressor, mostly(c, [0, 0, 50, -50, 1], [51, -51, -128]))
+
+
 ORDERS: list[tuple[int, Callable[[Chooser], Command]]] = [
     (25, plain_order),
     (30, rich_order),
@@ -343,6 +351,8 @@ ADMIN_COMMANDS: list[tuple[int, Callable[[Chooser], Command]]] = [
     (5, lambda c: SetKillSwitch(**scope(c), engaged=c.number(0, 9) == 9)),
     (4, session_config),
     (3, lambda c: BustTrade(mostly(c, list(range(1, 12)), [0, 2**64 - 1]))),
+    (4, reported_trade),
+    (2, lambda c: ReportExecution(client_id(c), mostly(c, [1, 2, 3], EXTREMES))),
     (1, lambda _: DropCopy(8)),
     (1, definition),
 ]

@@ -16,7 +16,8 @@ key is `KEY`.
 - `wal`: version 7; journal format 4, as a killed node leaves it: with blocks only in its write-ahead log.
 - `addressed`: version 6, then 7, see `addressed.py`; with a snapshot of tenants and statuses.
 - `settings`: version 8, a backup of a cluster whose users have changed; with a snapshot and its settings directory.
-- `messages`: version 7, then 8. Messages, with keys, replies, a probe and rejects, among orders.
+- `messages`: version 7, then 8. Messages, with keys, replies, a probe and rejects, among orders; reported trades,
+  with a snapshot.
 """
 
 import io
@@ -38,13 +39,17 @@ from seriatim.cluster.settings.store import SettingsStore
 from seriatim.config import ClientConfig
 from seriatim.engine import (
     COMMAND,
+    BustTrade,
     CancelOrder,
     ClearSchedule,
     CommandKind,
     MassCancel,
     ReduceOrder,
     ReplaceOrder,
+    ReportExecution,
+    ReportTrade,
     SetUserStatus,
+    TradeKind,
     UserAction,
 )
 from seriatim.schemas import (
@@ -381,16 +386,24 @@ def write_settings(venue: SupervisedNode) -> int:
     return snapshot_seq
 
 
-def write_messages(venue: SupervisedNode) -> None:
+def write_messages(venue: SupervisedNode) -> int:
+    """Return the seq of the snapshot to keep."""
+
     def message(topic: str, payload: bytes = b"", reply_to: int = 0, recipient: int = 0) -> Publish:
         return Publish(reply_to=reply_to, recipient=recipient, topic=topic, payload=payload)
 
     with Client(config(venue)) as client:
         client.call(message("too early"))
+        client.call(ReportTrade(1, 100, 5))
     venue.stop()
     restart_with_newest_logic(venue)
     with Client(config(venue)) as client, Client(config(venue), name="service:echo") as service:
         client.call(instrument(1, "OAK"))
+        client.call(new_order(900))
+        client.call(ReportExecution(900, 1))
+        for kind in TradeKind:
+            client.call(ReportTrade(1, 100, 5, kind, OptionalSide(kind % 3), price_offset=25 * kind - 75))
+        snapshot_seq = int(client.call(BustTrade(2))[0]["seq"])
         for payload in (b"first", b"first", b"other"):
             client.call(message("keyed", payload), key="once")
         trade(client, seed=1)
@@ -408,6 +421,7 @@ def write_messages(venue: SupervisedNode) -> None:
         ]:
             client.call(message(*fields))
     venue.stop()
+    return snapshot_seq
 
 
 WRITERS = {

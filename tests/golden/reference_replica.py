@@ -217,6 +217,5 @@ def recipients(events: list[Event], sender: int) -> Iterator[int]:
 def parties(event: Event) -> tuple[int, ...]:
     """Return the sessions that an event belongs to."""
     if isinstance(event, Filled | TradeBusted):
-        assert event.contra is not None, "the engine's own events have both parties"
-        return event.own.session, event.contra.session
+        return (event.own.session, event.contra.session) if event.contra else ()  # a reported trade has none
     return (event.session,)

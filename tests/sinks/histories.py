@@ -18,7 +18,7 @@ import numpy as np
 
 from seriatim import Client, ClientConfig, Node
 from seriatim.client import administer
-from seriatim.engine import BustTrade, CancelOrder, EventKind, ReplaceOrder
+from seriatim.engine import BustTrade, CancelOrder, EventKind, ReplaceOrder, ReportExecution, ReportTrade
 from seriatim.journal.maintenance.backup import backup
 from seriatim.journal.storage.meta import Meta
 from seriatim.schemas import Side
@@ -63,8 +63,12 @@ class Histories:
             (partial_fill,) = _trade_ids(second.call(order(9_003, Side.SELL, 20_000, 3, account=8)))
             administer(first, ReplaceOrder(9_004, 9_001, price=9_000, quantity=900_000))
             administer(first, BustTrade(trades.pop()))
+            for quantity in (4, 5, 6):
+                administer(first, ReportTrade(1, 20_000, quantity))
+            administer(first, ReportExecution(9_004, 4))
+            administer(first, BustTrade(partial_fill + 1))
             backup(self.folder / "lost", self.folder / "early")
-            for trade in (trades[0], partial_fill):
+            for trade in (trades[0], partial_fill, partial_fill + 2):
                 administer(first, BustTrade(trade))
             administer(first, CancelOrder(9_002))
             administer(first, ReplaceOrder(9_005, 9_004, price=8_000, quantity=800_000))

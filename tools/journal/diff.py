@@ -138,7 +138,8 @@ def print_trades(log: "ComparedLog", count: int) -> None:
     ]
     for trade in log.own_trades(count):
         fields = trade.seq, trade.trade_id, trade.symbol, f"{trade.price:f}", f"{trade.quantity:f}"
-        cells = utc(trade.time_ns), *fields, trade.buy_order_id, trade.sell_order_id, "bust" if trade.is_bust else ""
+        orders = trade.buy_order_id or "reported", trade.sell_order_id or "reported"
+        cells = utc(trade.time_ns), *fields, *orders, "bust" if trade.is_bust else ""
         rows.append(tuple(map(str, cells)))
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
     print_line("\n".join("  ".join(map(str.rjust, row, widths)).rstrip() for row in rows))

@@ -99,6 +99,7 @@ def print_history(events: list[Row], queue: list[Row]) -> None:
     """Print events and queue moves in seq order. Each command's last event shows the resulting queue position."""
     from seriatim.tools.output.rows import print_table  # noqa: PLC0415 - needs pyarrow
 
+    events = [{**each, "kind": "executed"} if each["reason"] == "executed" else each for each in events]
     last_of_seq = {event["seq"]: event for event in events}
     rows = list(events)
     for position in queue:
@@ -117,6 +118,8 @@ def print_history(events: list[Row], queue: list[Row]) -> None:
 def details(row: Row) -> str:
     """The fields of an event that have no column of their own."""
     kind, parts = row["kind"], []
+    if kind == "executed":
+        return f"{row['removed_quantity']} in a reported trade"
     is_not_live = kind.endswith("_rejected") and row["account"] is None
     if kind in ("accepted", "rejected", "replaced") or (is_not_live and row["client_order_id"]):
         parts.append(f"ClOrdID {row['client_order_id'] or 'unknown'}")

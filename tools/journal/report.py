@@ -32,8 +32,9 @@ def report_command(
 ) -> None:
     """Print the end-of-day report of the journal in directory JOURNAL.
 
-    Each instrument has a row with its first, highest, lowest and last trade price, its volume and its number of trades,
-    from midnight to midnight. Busted trades do not count, even if the bust came on a later day.
+    Each instrument has a row with its first, highest, lowest and last trade price, its volume, number of trades and
+    VWAP, from midnight to midnight. These include reported trades, whose volume is also shown separately. Busted trades
+    do not count, even if the bust came on a later day.
 
     \b
     Examples:

@@ -4,13 +4,14 @@ from collections.abc import Iterator
 from itertools import islice
 
 from seriatim.engine.state.engine_state import EngineState, Trade
-from seriatim.engine.state.limits import PRICE_MAX, QUANTITY_MAX, TRADES_RETAINED
+from seriatim.engine.state.limits import PRICE_MAX, PRICE_OFFSET_MAX, QUANTITY_MAX, TRADES_RETAINED
 from seriatim.engine.state.snapshot.packing import SectionReader, pack
-from seriatim.schemas import Side
+from seriatim.schemas import Side, TradeKind
 
 # `struct` layouts.
 PARTY = "QQII"
 TRADE = PARTY + PARTY + "qqIB?"
+REPORTED = "Bb"
 
 
 def write(state: EngineState) -> bytes:
@@ -20,7 +21,8 @@ def write(state: EngineState) -> bytes:
 
 def _trade(trade: Trade) -> bytes:
     taker, maker = zip(trade.order_ids, trade.cl_ord_ids, trade.sessions, trade.accounts, strict=True)
-    return pack(TRADE, *taker, *maker, trade.price, trade.quantity, trade.instrument, trade.side, trade.busted)
+    fields = pack(TRADE, *taker, *maker, trade.price, trade.quantity, trade.instrument, trade.side, trade.busted)
+    return fields if trade.kind == TradeKind.MATCHED else fields + pack(REPORTED, trade.kind, trade.price_offset)
 
 
 def read(reader: SectionReader, state: EngineState) -> None:
@@ -28,11 +30,17 @@ def read(reader: SectionReader, state: EngineState) -> None:
     while reader.has_remaining:
         *parties, price, quantity, instrument, side, busted = reader.take(TRADE)
         order_ids, cl_ord_ids, sessions, accounts = zip(parties[:4], parties[4:], strict=True)
-        reader.check(all(1 <= order_id <= state.last_order_id for order_id in order_ids), "an order id never assigned")
+        kind, offset = TradeKind.MATCHED, 0
+        if state.logic_version >= 8 and not any(parties):
+            code, offset = reader.take(REPORTED)
+            kind = reader.to_enum(TradeKind, code)
+            reader.check(kind != TradeKind.MATCHED and abs(offset) <= PRICE_OFFSET_MAX, "an invalid reported trade")
+        else:
+            reader.check(all(1 <= each <= state.last_order_id for each in order_ids), "an order id never assigned")
         reader.check(1 <= price <= PRICE_MAX and 1 <= quantity <= QUANTITY_MAX, "a price or quantity out of range")
         reader.check(instrument in state.books, "an undefined instrument")
         terms = instrument, price, quantity, reader.to_enum(Side, side)
-        state.trades.append(Trade(0, *terms, order_ids, cl_ord_ids, sessions, accounts, busted))
+        state.trades.append(Trade(0, *terms, order_ids, cl_ord_ids, sessions, accounts, busted, kind, offset))
     trade_ids = list(islice(_trade_ids_descending(state), TRADES_RETAINED))
     reader.check(len(state.trades) == len(trade_ids), "the wrong number of retained trades")
     for trade, trade_id in zip(reversed(state.trades), trade_ids, strict=True):
