@@ -126,8 +126,8 @@ def test_a_days_report_outlasts_a_delisting_and_a_change_of_calendar(tmp_path: P
         entry(ns("2026-01-21T12:00Z"), 1, AssignCalendar(1, "jp")),
     ]
     assert report(write(tmp_path / "journal", entries), "--day", "2026-01-05", "--csv")[1:] == [
-        "2026-01-05,America/New_York,2,ELM,2,2,2,2,1,1",
-        "2026-01-05,America/New_York,1,OAK,5,5,5,5,1,1",
+        "2026-01-05,America/New_York,2,ELM,2,2,2,2,1,1,2,0",
+        "2026-01-05,America/New_York,1,OAK,5,5,5,5,1,1,5,0",
     ]
 
 

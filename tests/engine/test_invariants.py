@@ -42,8 +42,7 @@ class Ledger:
             case Filled():
                 self.trades += 1
                 assert event.trade_id == self.trades
-                assert event.contra is not None
-                for party in (event.own, event.contra):
+                for party in (event.own, event.contra) if event.contra else ():
                     self.reduce(party.order_id, event.quantity, party.leaves)
             case Reduced():
                 self.reduce(event.order_id, event.quantity, event.leaves)

@@ -203,7 +203,7 @@ def expected_contents(log: Path, *later_logs: Path) -> Contents:
             positions[row.session] += sign * row.quantity
             positions[row.contra_session] -= sign * row.quantity
     return Contents(
-        sorted(leaves),
+        sorted(leaves.keys() - {0}),  # 0 is either side of a reported trade
         {order: quantity for order, quantity in leaves.items() if quantity},
         sorted(trades.values()),
         {session: quantity for session, quantity in positions.items() if quantity},

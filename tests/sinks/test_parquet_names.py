@@ -25,9 +25,7 @@ KEY = b"the operator's key"
 NAMES = "user", "session_name", "client_order_id"
 ORDER_COLUMNS = ", ".join(("seq, event, epoch_ns(time), symbol, order_id, session", *NAMES))
 """The columns of one order's event."""
-TRADE_COLUMNS = ", ".join(
-    ("seq, event, trade_id, price, quantity", *(f"{s}_{n}" for s in ("buy", "sell") for n in NAMES))
-)
+TRADE_COLUMNS = ", ".join(("seq, event, trade_id, quantity", *(f"{s}_{n}" for s in ("buy", "sell") for n in NAMES)))
 """The columns of a trade, with both of its sides."""
 QUERIES = {
     f"SELECT {ORDER_COLUMNS}, what, reason FROM orders": (
@@ -38,8 +36,9 @@ QUERIES = {
         f"SELECT {ORDER_COLUMNS}, side, trade_id, trade_price, trade_quantity, liquidity FROM order_events "
         "WHERE trade_id IS NOT NULL"
     ),
-    f"SELECT {TRADE_COLUMNS}, buy_order, sell_order FROM trades": (
-        f"SELECT {TRADE_COLUMNS}, buy_order_id, sell_order_id FROM trades"
+    # A sink has the price of a reported trade only to the nearest tick.
+    f"SELECT {TRADE_COLUMNS}, if(buy_order > 0, price, 0), nullif(buy_order, 0), nullif(sell_order, 0) FROM trades": (
+        f"SELECT {TRADE_COLUMNS}, if(reported IS NULL, price, 0), buy_order_id, sell_order_id FROM trades"
     ),
 }
 """Maps each query on the sink's files to the equivalent query on the journal."""

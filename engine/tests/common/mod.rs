@@ -292,6 +292,14 @@ impl Random {
                 let interval_ns = self.choose(&[0, 2_000_000_000, 7_000_000_000]);
                 Command::SchedulePhase(SchedulePhase { instrument, time_ns, interval_ns, phase })
             }
+            4 if self.below(2) == 0 => Command::ReportTrade(ReportTrade {
+                instrument,
+                price: 100,
+                quantity: self.below(9) as i64,
+                aggressor: (self.below(3) as u8).into(),
+                kind: (self.below(5) as u8).into(),
+                price_offset: self.choose(&[0, -50, 51]),
+            }),
             4 => Command::BustTrade(BustTrade { trade_id: 1 + self.below(60) }),
             5 => Command::SetInstrumentRules(SetInstrumentRules {
                 instrument,

@@ -16,6 +16,8 @@ pub fn body(command: &Command) -> Vec<u8> {
         | Command::ReplaceExtended(_)
         | Command::Reduce(_)
         | Command::Replace(_)
+        | Command::ReportTrade(_)
+        | Command::ReportExecution(_)
         | Command::MassCancel(_) => engine::encode_order_command(command, &mut buffer),
         Command::SetLimits(limits) => set_limits(limits, &mut buffer),
         Command::DefineInstrument(terms) => define_instrument(terms, &mut buffer),

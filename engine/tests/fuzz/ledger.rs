@@ -18,7 +18,7 @@ impl Ledger {
             Event::Filled(e) => {
                 self.trades += 1;
                 assert_eq!(e.trade_id, self.trades);
-                for party in [&e.taker, &e.maker] {
+                for party in [&e.taker, &e.maker].into_iter().filter(|_| !e.is_reported()) {
                     self.reduce(party.order_id, e.quantity, party.leaves);
                 }
             }

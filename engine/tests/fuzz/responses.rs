@@ -30,6 +30,12 @@ pub fn are_valid(session: u32, command: &Command, events: &[Event]) -> bool {
             events.iter().any(is_phase_change) && events.iter().all(is_phase_change_effect)
         }
         Command::BustTrade(_) => only(|event| matches!(event, Event::TradeBusted(_))),
+        Command::ReportTrade(_) => {
+            matches!(events, [Event::Administered(_), Event::Filled(fill)] if fill.is_reported())
+        }
+        Command::ReportExecution(_) => {
+            only(|event| matches!(event, Event::Reduced(_)) || is_cancelled(event, CancelReason::Executed))
+        }
         Command::SetKillSwitch(_) => {
             events.first().is_some_and(is_administered)
                 && events[1..].iter().all(|event| is_cancelled(event, CancelReason::KillSwitch))
@@ -47,7 +53,7 @@ fn expected_reject(session: u32, command: &Command) -> Rejected {
         Command::New(order) => order.cl_ord_id,
         Command::NewExtended(extended) => extended.order.cl_ord_id,
         Command::Cancel(cancel) => cancel.orig_cl_ord_id,
-        Command::Reduce(reduce) => reduce.orig_cl_ord_id,
+        Command::Reduce(reduce) | Command::ReportExecution(reduce) => reduce.orig_cl_ord_id,
         Command::Replace(replace) => replace.orig_cl_ord_id,
         Command::CancelExtended(order) => order.orig_cl_ord_id,
         Command::ReplaceExtended(replace) => replace.order.orig_cl_ord_id,

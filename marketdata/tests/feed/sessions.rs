@@ -3,9 +3,9 @@
 use crate::venue::{INSTRUMENTS, PublishingEngine, SESSIONS, definition};
 use engine::command::{
     Attributes, BustTrade, CancelOn, CancelOrder, ClearSchedule, Command, ConfigureSession, ExecInst, ExtendedOrder,
-    MassCancel, NewOrder, Optional, OptionalSide, OrdType, ReduceOrder, ReplaceOrder, RiskScope, SchedulePhase,
-    SelfTradePrevention, SessionEnd, SetHalt, SetInstrumentRules, SetKillSwitch, SetLimits, SetPhase, SetPosition,
-    Side, TimeInForce, TradingPhase,
+    MassCancel, NewOrder, Optional, OptionalSide, OrdType, ReduceOrder, ReplaceOrder, ReportTrade, RiskScope,
+    SchedulePhase, SelfTradePrevention, SessionEnd, SetHalt, SetInstrumentRules, SetKillSwitch, SetLimits, SetPhase,
+    SetPosition, Side, TimeInForce, TradingPhase,
 };
 use engine::event::Event;
 use proptest::prelude::*;
@@ -250,6 +250,10 @@ fn controls() -> impl Strategy<Value = Command> {
         2 => (0u8..4, prop::option::of(1i64..GRACE_NS)).prop_map(|(bits, grace_ns)| {
             Command::ConfigureSession(ConfigureSession { cancel_on: CancelOn(bits), grace_ns: grace_ns.into() })
         }),
+        4 => (0u32..2, 95i64..105, 0u8..3, 1u8..5).prop_map(|(instrument, price, aggressor, kind)| {
+            let (aggressor, kind) = (aggressor.into(), kind.into());
+            Command::ReportTrade(ReportTrade { instrument, price, quantity: 3, aggressor, kind, price_offset: 0 })
+        }),
         8 => (1u64..40).prop_map(|trade_id| Command::BustTrade(BustTrade { trade_id })),
     ]
 }
@@ -293,7 +297,7 @@ pub fn event_labels(events: &[Event]) -> Vec<String> {
         Event::Reduced(order) => format!("Reduced {:?}", order.reason),
         Event::PhaseChanged(change) => format!("PhaseChanged {:?}", change.phase),
         Event::MassCancelled(mass_cancel) => format!("MassCancelled {:?}", mass_cancel.response),
-        Event::Filled(fill) if fill.auction => "Filled in an auction".into(),
+        Event::Filled(fill) if fill.auction && !fill.is_reported() => "Filled in an auction".into(),
         Event::Replaced(order) if order.priority_kept => "Replaced in place".into(),
         other => format!("{other:?}").split('(').next().unwrap_or_default().into(),
     };

@@ -22,7 +22,7 @@ from websockets.frames import Frame, Opcode
 from websockets.sync.client import connect
 
 from seriatim.client import administer
-from seriatim.engine import BustTrade
+from seriatim.engine import BustTrade, ReportTrade
 from seriatim.errors import ConfigError
 from seriatim.gateways.http.market_data import MarketDataServer
 from seriatim.gateways.http.schema import Interval
@@ -160,7 +160,10 @@ def test_bars_and_statistics_drop_busted_trades_and_survive_restarts(tmp_path: P
             for side, who in (("buy", "alice"), ("sell", "bob")):
                 order = {"instrument": "OAK", "side": side, "quantity": 2, "price": price}
                 assert venue.web.request("POST", "/orders", order, who=who).status == 201
-        valid = wait_for(lambda: len(trades := get("trades")) == 6 and trades)
+        with venue.deployment.node.client() as operator:
+            for ticks in (5_200, 4_800):
+                administer(operator, ReportTrade(1, ticks, 2))
+        valid = wait_for(lambda: len(trades := get("trades")) == 8 and trades)
         bust(valid[1], valid[-1])
         venue.publisher.kill()
         venue.deployment.crash_gateway()
