@@ -99,6 +99,9 @@ class JournalRange:
         self.has_since = self.has_until = self._ends_before_damage = False
         self._span_ns = self.start_ns, self.end.time_ns
         """The times between which a time of day is looked up."""
+        self.since_ns: int | None = None
+        self.until_ns: int | None = None
+        """The bounds that were given as times."""
         self._narrow(since, until)
 
     def __str__(self) -> str:
@@ -128,6 +131,10 @@ class JournalRange:
         last_seq = self.last_seq if stop is None else self._last_seq_until(stop)
         if start is not None and stop is not None and self._is_reversed(start, stop, first_seq - last_seq):
             raise InvalidMoment(f"the range is reversed: {start} is after {stop}")
+        if start is not None and first_seq >= self.first_seq:
+            self.since_ns = self._resolve(start)[0] if isinstance(start, PartialTime) else None
+        if stop is not None and last_seq <= self.last_seq:
+            self.until_ns = self._resolve(stop)[1] if isinstance(stop, PartialTime) else None
         self.first_seq, self.last_seq = max(self.first_seq, first_seq), min(self.last_seq, last_seq)
         self.has_since, self.has_until = self.has_since or start is not None, self.has_until or stop is not None
         if isinstance(stop, int) and stop < self.end.next_seq:  # unlike a time, a seq cannot mean a lost command

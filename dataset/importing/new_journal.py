@@ -18,10 +18,11 @@ from seriatim.sequencer.replica import State
 
 
 class NewJournal:
-    """The blocks and snapshots of a journal that is being imported."""
+    """The blocks and snapshots of a journal that an import or a backtest is writing."""
 
     def __init__(self, writer: JournalWriter) -> None:
         self._writer, self.journal_id = writer, writer.meta.cluster_id
+        self.folder = writer.folder
         self.next_snapshot_seq = history_interval(0)
         self.snapshots = 0
 
@@ -69,4 +70,4 @@ def _staged(folder: Path) -> Iterator[Path]:
 
 def _check_vacant(folder: Path, staging: Staging) -> None:
     if not (is_vacant(folder) or (staging.is_inside and own_paths(staging.folder) == [staging.path])):
-        raise ConfigError(f"{folder} is not empty: an import creates a journal, so name a new directory")
+        raise ConfigError(f"{folder} is not empty: name a new directory for the journal")

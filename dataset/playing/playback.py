@@ -16,10 +16,10 @@ from seriatim.dataset.identity import instruments_at
 from seriatim.dataset.playing.targets import find_targets
 from seriatim.dataset.source import JournalRange
 from seriatim.dataset.times import SECOND_NS
-from seriatim.engine import COMMAND, CancelOrder, EventKind, InstrumentTable, MassCancel
+from seriatim.engine import COMMAND, EventKind, InstrumentTable, MassCancel
 from seriatim.engine.reasons import reject_text
 from seriatim.errors import CommandRejected, ConfigError, NoAnswer, SeriatimError
-from seriatim.schemas import MassCancelResponse, RejectReason, SetPhase
+from seriatim.schemas import MassCancelResponse, RejectReason, ReportTrade, SetPhase
 
 log = Log("seriatim.play")
 
@@ -56,15 +56,16 @@ class Playback:
         self._start: tuple[int, float] | None = None
         """The recorded time of the first paced command, and the monotonic time at which it was sent."""
         self._live: set[int] = set()
-        self._ended: deque[tuple[int, int]] = deque()
-        """(command number, order id) of orders filled in the journal; cancelled if still live after that command."""
+        self._precautions: set[int] = set()
+        """Numbers of the pending commands that matter only if another trader has interfered, and may be rejected."""
         self._answered_at = 0.0
         self._last_trade = 0
         self._counts: Counter[str] = Counter()
         self._rejects: Counter[int] = Counter()
         self._lag_max_s = 0.0
         self._reached_ns: int | None = None
-        self._may_set_phases = False
+        self._is_allowed: dict[int, bool] = {}
+        """By template id: whether the venue has accepted the first such administrative command."""
 
     def run(self) -> None:
         """Play to the end, which leaves the last orders in the book. An error or an interrupt cancels them.
@@ -77,10 +78,10 @@ class Playback:
         try:
             with self._source.replay() as (replica, runs):
                 for run in runs:
-                    times, rows, bodies, ended, off_grid = player.translate(replica.release(), run.data)
-                    self._counts["off_grid"] += off_grid
+                    times, rows, bodies, precautions, off_grid = player.translate(replica.release(), run.data)
+                    self._counts["off_grid"] = off_grid
                     self._send(
-                        np.frombuffer(times, np.int64), np.frombuffer(rows, COMMAND), deque(bodies), deque(ended)
+                        np.frombuffer(times, np.int64), np.frombuffer(rows, COMMAND), deque(bodies), deque(precautions)
                     )
             self._drain()
         except BaseException:
@@ -90,17 +91,11 @@ class Playback:
                 log.warning("the orders may still be in the book; the next run cancels them", error=str(error))
             raise
 
-    def _send(
-        self, times_ns: np.ndarray, rows: np.ndarray, bodies: deque[bytes], ended: deque[tuple[int, int]]
-    ) -> None:
+    def _send(self, times_ns: np.ndarray, rows: np.ndarray, bodies: deque[bytes], precautions: deque[int]) -> None:
         client, position = self._client, 0
         # A row of kind 0 stands for one of `bodies`, which is sent alone.
         boundaries = [*np.flatnonzero(rows["kind"] == 0).tolist(), len(rows)]
-        while True:
-            while ended and ended[0][0] <= position:
-                self._ended.append((client.next_number - 1, ended.popleft()[1]))
-            if position == len(rows):
-                return
+        while position < len(rows):
             due, wait_s = self._due(times_ns, position)
             end = min(due, position + IN_FLIGHT_MAX - self._in_flight(), boundaries[bisect_right(boundaries, position)])
             if end > position:
@@ -111,6 +106,9 @@ class Playback:
                 else:
                     sent = client.send(rows[position:end])
                 position += sent
+                while precautions and precautions[0] < position:
+                    self._precautions.add(client.next_number - position + precautions.popleft())
+                    sent -= 1
                 self._counts["commands"] += sent
                 self._reached_ns = int(times_ns[position - 1]) or self._reached_ns
             else:
@@ -119,18 +117,24 @@ class Playback:
 
     def _submit(self, body: bytes) -> None:
         """Send an encoded command. Raises ConfigError for the first `SetPhase` if the user may not send it."""
-        if self._may_set_phases or int.from_bytes(body[TEMPLATE_ID], "little") != SetPhase.TEMPLATE_ID:
-            self._client.submit(body)
+        template = int.from_bytes(body[TEMPLATE_ID], "little")
+        if template in self._is_allowed or template not in (SetPhase.TEMPLATE_ID, ReportTrade.TEMPLATE_ID):
+            if self._is_allowed.get(template, True):
+                self._client.submit(body)
             return
         try:
             self._count(np.asarray(administer(self._client, body)))
         except CommandRejected as error:
+            if template == ReportTrade.TEMPLATE_ID:
+                log.warning("reported trades are left out; the book is unaffected", reason=reject_text(error.reason))
+                self._is_allowed[template] = False
+                return
             # In the wrong phase, the orders that an auction collects would trade with each other.
             raise ConfigError(
                 f"the venue refused a trading phase change from the journal: {reject_text(error.reason)}; "
                 "play as a user with the role administer"
             ) from None
-        self._may_set_phases = True
+        self._is_allowed[template] = True
 
     def _due(self, times_ns: np.ndarray, position: int) -> tuple[int, float]:
         """The index after the last due row, and the seconds until row `position` is due; negative if it is late."""
@@ -166,10 +170,6 @@ class Playback:
             raise NoAnswer(f"the venue has not responded for {timeout_s:g} s: check its node's log")
         if len(events):
             self._count(events)
-        while self._ended and self._ended[0][0] <= client.answered:
-            if (order := self._ended.popleft()[1]) in self._live:
-                client.submit(CancelOrder(order))
-                self._counts["displaced"] += 1
         return events
 
     def _count(self, events: np.ndarray) -> None:
@@ -177,7 +177,13 @@ class Playback:
         is_fill = kind == EventKind.FILLED
         self._live.update(ids[(kind == EventKind.ACCEPTED) | (kind == EventKind.ACCEPTED_EXTENDED)].tolist())
         self._live.difference_update(ids[(kind == EventKind.CANCELLED) | (is_fill & (events["leaves"] == 0))].tolist())
-        for reason in events["reason"][kind == EventKind.REJECTED].tolist():
+        is_reject = kind == EventKind.REJECTED
+        if answered := self._precautions.intersection(events["number"].tolist()):
+            self._precautions -= answered
+            is_precaution = np.isin(events["number"], list(answered))
+            self._counts["displaced"] += int((is_precaution & (kind == EventKind.CANCELLED)).sum())
+            is_reject &= ~is_precaution
+        for reason in events["reason"][is_reject].tolist():
             if reason not in self._rejects and reason not in ALREADY_FILLED:
                 log.warning("the venue rejects commands, so its book will differ", reason=reject_text(reason))
             self._rejects[reason] += 1
@@ -192,7 +198,6 @@ class Playback:
             self._poll()
 
     def _cancel_all(self) -> None:
-        self._ended.clear()
         self._answered_at = time.monotonic()
         events = administer(self._client, MassCancel())
         deadline = time.monotonic() + self._client.config.timeout_s

@@ -4,7 +4,7 @@
 mod executions;
 pub mod importer;
 pub mod itch;
-mod log_builder;
+pub mod log_builder;
 mod order_ids;
 pub mod row;
 mod stale_orders;

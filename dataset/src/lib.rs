@@ -11,6 +11,7 @@ mod client_ids;
 pub mod comparison;
 pub mod depth_samples;
 pub mod dump;
+pub mod encoding;
 mod fix_fields;
 pub mod gateway_ids;
 mod gateway_rejects;

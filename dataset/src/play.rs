@@ -1,18 +1,24 @@
-//! Turns a journal's events into the commands with which one session repeats them in another venue.
+//! Turns a journal's events into the steps that repeat them in another venue, live or in a backtest.
 //!
 //! Commands cannot be sent as recorded: their sessions, order ids, limits and expire times belong to the recorded
 //! venue. So each accepted order is sent with its recorded order id as the client order id, and whatever ended it, such
 //! as an expiry or a disconnect, becomes a cancel. A stop order is sent at its recorded trigger time.
+//!
+//! The steps depend on the recording alone, never on responses, so their effect is the same at any speed. Whatever
+//! other traders do, a recorded order does not outlive its recorded end.
+
+pub mod script;
 
 use engine::command::{
-    Attributes, CancelOrder, Command, ExtendedOrder, NewOrder, Optional, OrdType, ReduceOrder, ReplaceOrder,
-    SelfTradePrevention, Side, TimeInForce, TradingPhase,
+    AmendInstrument, Attributes, CancelOrder, Command, DelistInstrument, ExtendedOrder, Instrument, NewOrder, Optional,
+    OptionalSide, OrdType, ReduceOrder, ReplaceOrder, ReportTrade, SelfTradePrevention, SetPhase, Side, TimeInForce,
+    TradingPhase,
 };
-use engine::event::{CancelReason, Event, Replaced};
-use engine::limits::COMMAND_BODY_BYTES_MAX;
-use engine::rows::{CommandRow, NO_PRICE};
-use engine::{Engine, LiveOrder, encode_order_command, message};
-use std::collections::{BTreeMap, BTreeSet};
+use engine::event::{CancelReason, Event, Fill, Replaced};
+use engine::{Engine, ListingStatus, LiveOrder};
+use sequencer::replica::Replica;
+use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
 
 /// The order of an `Accepted` or an `AcceptedExtended`.
 macro_rules! order_of {
@@ -46,51 +52,104 @@ pub struct Target {
     pub lots: (i64, i64),
 }
 
-/// Commands to send, in order.
-#[derive(Default)]
-pub struct Script {
-    /// The recorded time of each row; 0 for those that set up the books.
-    pub times_ns: Vec<i64>,
-    /// The commands. A row of kind 0 stands for the next of `bodies`.
-    pub rows: Vec<CommandRow>,
-    /// Encoded commands that have no row form.
-    pub bodies: Vec<Vec<u8>>,
-    /// Filled orders, as a row count and an order id. If the order is still live once those rows are acknowledged,
-    /// another trader has taken its counterparty, and no later command will remove it.
-    pub ended: Vec<(usize, u64)>,
-    /// Number of orders left out because their price or quantity is not a multiple of the target's tick or lot.
-    pub off_grid: u64,
+/// An order's session and client order id in the recording.
+pub type Owner = (u32, u64);
+
+/// One step of a playback. The client order ids in its commands are recorded order ids.
+#[derive(Clone, Debug)]
+pub enum Step {
+    /// Enters an order.
+    New(ExtendedOrder, Owner),
+    /// Replaces an order.
+    Replace(ReplaceOrder, Owner),
+    /// Precedes a replace that lowers an order's total by this quantity. It cancels the order if another trader has
+    /// filled the new total already. The venue would reject that replace, and leave the order at its old price.
+    Shrink(ReduceOrder),
+    /// Reduces an order.
+    Reduce(ReduceOrder),
+    /// Reduces an order by its part in a reported trade.
+    Execute(ReduceOrder),
+    /// Cancels an order.
+    Cancel(CancelOrder),
+    /// Cancels an order that has ended by trading. It is still live only if another trader has taken its counterparty.
+    End(CancelOrder),
+    /// Sets a phase.
+    Phase(SetPhase),
+    /// Reports a trade, which fills no order.
+    Report(ReportTrade),
+    /// Defines, amends or delists an instrument, under its recorded ids.
+    Listing(Command),
+    /// Announces the recorded instrument and price of the auction that the next phase ends.
+    Auction(u32, i64),
+    /// Names the recorded trade ids of the previous step.
+    Traded(Range<u64>),
+    /// Voids the trade with this recorded id.
+    Bust(u64),
 }
 
 /// Translates the events of consecutive frames.
 pub struct Player {
     targets: BTreeMap<u32, Target>,
+    /// The first seq to play; `None` once the books are set up.
+    first_seq: Option<u64>,
+    /// By order id: the total quantity of each order that may be resting, in the target's lots.
+    totals: BTreeMap<u64, i64>,
     /// By order id: recorded fills that the live order does not have, because they were before the start.
     filled_before: BTreeMap<u64, i64>,
-    left_out: BTreeSet<u64>,
     /// The untriggered stop orders, by order id.
-    stops: BTreeMap<u64, ExtendedOrder>,
+    stops: BTreeMap<u64, (ExtendedOrder, Owner)>,
+    /// The orders that the current matching has ended.
+    ended: Vec<u64>,
+    /// The trade ids of the current matching.
+    trades: Option<Range<u64>>,
     time_ns: i64,
-    /// The commands that the caller has not taken yet.
-    pub script: Script,
+    /// The steps that the caller has not taken yet, with their recorded times; 0 for those that set up the books.
+    pub steps: VecDeque<(i64, Step)>,
+    /// Number of orders and reported trades left out because they are not multiples of the target's tick or lot.
+    pub off_grid: u64,
 }
 
 impl Player {
-    /// Creates a player of the recorded instruments that have a target.
-    pub fn new(targets: BTreeMap<u32, Target>) -> Self {
+    /// Creates a player of the recorded instruments that have a target, from `first_seq` on.
+    pub fn new(targets: BTreeMap<u32, Target>, first_seq: u64) -> Self {
         Self {
             targets,
+            first_seq: Some(first_seq),
+            totals: BTreeMap::new(),
+            ended: Vec::new(),
+            trades: None,
             filled_before: BTreeMap::new(),
-            left_out: BTreeSet::new(),
             stops: BTreeMap::new(),
             time_ns: 0,
-            script: Script::default(),
+            steps: VecDeque::new(),
+            off_grid: 0,
         }
     }
 
-    /// Sets up the phases and live orders that `engine` has, in priority order.
-    pub fn start(&mut self, engine: &Engine) {
+    /// Sets up the books, once `replica` has reached the frame before the first. Call it before applying blocks.
+    pub fn start_if_due(&mut self, replica: &Replica) {
+        if self.first_seq.take_if(|first_seq| replica.position().seq + 1 >= *first_seq).is_some() {
+            self.start(replica);
+        }
+    }
+
+    /// Translates the frame that `replica` has just executed.
+    pub fn observe(&mut self, replica: &Replica) {
+        match self.first_seq {
+            Some(_) => self.start_if_due(replica),
+            None => self.frame(replica.engine(), replica.events()),
+        }
+    }
+
+    /// Sets up the instruments, phases and live orders that `replica` has, in priority order.
+    fn start(&mut self, replica: &Replica) {
+        let engine = replica.engine();
         for (instrument, target) in self.targets.clone() {
+            if let (Some(terms), Some(ListingStatus::Listed)) =
+                (engine.instrument(instrument), engine.listing_status(instrument))
+            {
+                self.list(engine, *terms);
+            }
             let phase = engine.phase(instrument).unwrap_or(TradingPhase::Continuous);
             let levels = [Side::Buy, Side::Sell]
                 .into_iter()
@@ -100,14 +159,14 @@ impl Player {
             if entry_phase != target.phase {
                 self.set_phase(instrument, entry_phase);
             }
-            queued
-                .filter_map(|order| engine.order(order.session, order.cl_ord_id))
-                .for_each(|order| self.restore(&order));
+            for order in queued {
+                engine.order(order.session, order.cl_ord_id).inspect(|live| self.restore(order.session, live));
+            }
         }
-        engine
-            .hidden_orders()
-            .filter(|(order, _)| order.stop_price.is_some())
-            .for_each(|(order, _)| self.restore(&order));
+        for (session, _) in replica.sessions().iter() {
+            let stops = engine.live_orders_of(session).filter(|order| order.stop_price.is_some());
+            stops.for_each(|order| self.restore(session, &order));
+        }
         for instrument in Vec::from_iter(self.targets.keys().copied()) {
             if let Some(phase) = engine.phase(instrument).filter(|&phase| !accepts_orders(phase)) {
                 self.set_phase(instrument, phase);
@@ -115,40 +174,85 @@ impl Player {
         }
     }
 
-    fn restore(&mut self, order: &LiveOrder) {
+    fn restore(&mut self, session: u32, order: &LiveOrder) {
         let LiveOrder { order_id, price, instrument, side, ord_type, time_in_force, attributes, .. } = *order;
         if order.filled > 0 {
             self.filled_before.insert(order_id, order.filled);
         }
-        let quantity = order.quantity - order.filled;
+        let (quantity, owner) = (order.quantity - order.filled, (session, order.cl_ord_id));
         let order =
             NewOrder { cl_ord_id: order_id, price, quantity, instrument, account: 0, side, ord_type, time_in_force };
-        self.accept(ExtendedOrder { order, attributes }, &mut &[][..]);
+        self.accept(ExtendedOrder { order, attributes }, owner, &mut &[][..]);
     }
 
-    /// Translates the events of the frame that `engine` has just executed.
-    pub fn frame(&mut self, engine: &Engine, events: &[Event]) {
+    fn frame(&mut self, engine: &Engine, events: &[Event]) {
         self.time_ns = engine.time_ns();
         let mut rest = events;
         while let [event, following @ ..] = rest {
             rest = following;
             match *event {
-                Event::Accepted(new) => self.accept(order_of!(new, new.price, Attributes::NONE), &mut rest),
-                Event::AcceptedExtended(new) => self.accept(order_of!(new, new.price.get(), new.attributes), &mut rest),
+                Event::Accepted(new) => {
+                    self.accept(order_of!(new, new.price, Attributes::NONE), (new.session, new.cl_ord_id), &mut rest)
+                }
+                Event::AcceptedExtended(new) => self.accept(
+                    order_of!(new, new.price.get(), new.attributes),
+                    (new.session, new.cl_ord_id),
+                    &mut rest,
+                ),
                 Event::Triggered(triggered) => self.trigger(triggered.order_id, &mut rest),
                 Event::Replaced(replaced) => self.replace(&replaced, &mut rest),
                 Event::PhaseChanged(change) => self.change_phase(engine, change.instrument, change.phase, rest),
-                _ => self.cancel_or_reduce(event),
+                Event::Filled(fill) if fill.is_reported() => self.report(&fill),
+                _ => {
+                    self.note(engine, event);
+                    continue; // an auction's fills precede the change of phase that causes them
+                }
             }
+            self.end_matching();
         }
-        self.note_filled(events);
+    }
+
+    /// Translates an event that starts no matching.
+    fn note(&mut self, engine: &Engine, event: &Event) {
+        match *event {
+            Event::Filled(fill) => self.note_fill(&fill),
+            Event::Uncrossed(auction) => self.push(Step::Auction(auction.instrument, auction.price)),
+            Event::TradeBusted(bust) => self.push(Step::Bust(bust.trade_id)),
+            Event::InstrumentDefined(defined) => self.list(engine, defined.instrument),
+            _ => self.cancel_or_reduce(event),
+        }
+    }
+
+    fn list(&mut self, engine: &Engine, terms: Instrument) {
+        let instrument = terms.id;
+        let command = match engine.listing_status(instrument) {
+            _ if !self.targets.contains_key(&instrument) => return,
+            Some(ListingStatus::Amended { successor }) => {
+                let successor = *engine.instrument(successor).expect("a successor is defined");
+                Command::AmendInstrument(AmendInstrument { instrument, successor })
+            }
+            Some(ListingStatus::Delisted) => Command::DelistInstrument(DelistInstrument { instrument }),
+            _ => Command::DefineInstrument(terms),
+        };
+        self.push(Step::Listing(command));
+    }
+
+    fn report(&mut self, fill: &Fill) {
+        match self.targets.get(&fill.instrument).map(|target| converted_report(fill, target)) {
+            Some(Some(report)) => {
+                self.push(Step::Report(report));
+                self.trades = Some(fill.trade_id..fill.trade_id + 1);
+            }
+            Some(None) => self.off_grid += 1,
+            None => {}
+        }
     }
 
     /// Sends a new order, or keeps it if it is a stop. `rest` is the frame's remaining events.
-    fn accept(&mut self, new: ExtendedOrder, rest: &mut &[Event]) {
+    fn accept(&mut self, new: ExtendedOrder, owner: Owner, rest: &mut &[Event]) {
         let ExtendedOrder { order, attributes } = new;
         if matches!(order.ord_type, OrdType::Stop | OrdType::StopLimit) {
-            self.stops.insert(order.cl_ord_id, new);
+            self.stops.insert(order.cl_ord_id, (new, owner));
             return;
         }
         // With self-trade prevention or fill-or-kill, the unfilled remainder could trade live, unlike in the journal.
@@ -156,14 +260,14 @@ impl Player {
             && order.time_in_force != TimeInForce::FillOrKill;
         let quantity = order.quantity - self.consume_matching(order.cl_ord_id, sends_remainder, rest);
         if quantity > 0 {
-            self.new_order(NewOrder { quantity, ..order }, attributes);
+            self.new_order(NewOrder { quantity, ..order }, attributes, owner);
         }
     }
 
     fn trigger(&mut self, id: u64, rest: &mut &[Event]) {
-        if let Some(mut stop) = self.stops.remove(&id) {
+        if let Some((mut stop, owner)) = self.stops.remove(&id) {
             stop.order.ord_type = if stop.order.ord_type == OrdType::Stop { OrdType::Market } else { OrdType::Limit };
-            self.accept(stop, rest);
+            self.accept(stop, owner, rest);
         }
     }
 
@@ -174,20 +278,22 @@ impl Player {
         let mut prevented = 0;
         while let [event, following @ ..] = *rest {
             match *event {
-                Event::Cancelled(own) if own.order_id == id => match own.reason {
-                    CancelReason::Unfilled if sends_remainder => {}
-                    CancelReason::Unfilled | CancelReason::MinimumNotMet | CancelReason::SelfTrade => {
-                        prevented += own.quantity
-                    }
-                    CancelReason::Collar | CancelReason::ValueAboveMaximum => prevented += own.quantity,
-                    _ => break,
-                },
+                Event::Cancelled(own) if own.order_id == id => {
+                    prevented += match own.reason {
+                        CancelReason::Unfilled if sends_remainder => 0,
+                        CancelReason::Unfilled | CancelReason::MinimumNotMet | CancelReason::SelfTrade => own.quantity,
+                        CancelReason::Collar | CancelReason::ValueAboveMaximum => own.quantity,
+                        _ => break,
+                    };
+                    self.ended.push(id);
+                }
                 Event::Reduced(own) if own.order_id == id => prevented += own.quantity,
                 Event::Cancelled(other) if matches!(other.reason, CancelReason::SelfTrade | CancelReason::Expired) => {
                     self.cancel_or_reduce(event);
                 }
                 Event::Reduced(_) => self.cancel_or_reduce(event),
-                Event::Filled(_) | Event::Refreshed(_) => {}
+                Event::Filled(fill) => self.note_fill(&fill),
+                Event::Refreshed(_) => {}
                 _ => break,
             }
             *rest = following;
@@ -198,51 +304,65 @@ impl Player {
     /// Repeats a cancel or a reduction.
     fn cancel_or_reduce(&mut self, event: &Event) {
         match *event {
-            Event::Cancelled(order) if self.stops.remove(&order.order_id).is_none() => {
-                self.cancel(order.instrument, order.order_id);
+            Event::Cancelled(order) if self.stops.remove(&order.order_id).is_some() => {}
+            Event::Cancelled(order) if order.reason == CancelReason::Executed => {
+                self.reduce(order.instrument, order.order_id, order.quantity, order.reason);
+                self.cancel(order.order_id, Step::End);
             }
-            Event::Reduced(order) => {
-                let quantity = self
-                    .target(order.instrument, order.order_id)
-                    .and_then(|target| scaled(order.quantity, target.lots));
-                if let Some(stop) = self.stops.get_mut(&order.order_id) {
-                    stop.order.quantity = order.leaves;
-                } else if let Some(quantity) = quantity {
-                    self.push(&Command::Reduce(ReduceOrder { orig_cl_ord_id: order.order_id, quantity }));
-                }
-            }
+            Event::Cancelled(order) => self.cancel(order.order_id, Step::Cancel),
+            Event::Reduced(order) => match self.stops.get_mut(&order.order_id) {
+                Some((stop, _)) => stop.order.quantity = order.leaves,
+                None => self.reduce(order.instrument, order.order_id, order.quantity, order.reason),
+            },
             _ => {}
         }
     }
 
-    fn note_filled(&mut self, events: &[Event]) {
-        for event in events {
-            let Event::Filled(fill) = event else { continue };
-            for party in [fill.taker, fill.maker].into_iter().filter(|party| party.leaves == 0) {
-                self.filled_before.remove(&party.order_id);
-                if !self.left_out.remove(&party.order_id) && self.targets.contains_key(&fill.instrument) {
-                    self.script.ended.push((self.script.rows.len(), party.order_id));
-                }
-            }
+    fn reduce(&mut self, instrument: u32, id: u64, lots: i64, reason: CancelReason) {
+        if let Some(quantity) = self.target(instrument, id).and_then(|target| scaled(lots, target.lots)) {
+            self.totals.entry(id).and_modify(|total| *total -= quantity);
+            let step = if reason == CancelReason::Executed { Step::Execute } else { Step::Reduce };
+            self.push(step(ReduceOrder { orig_cl_ord_id: id, quantity }));
+        }
+    }
+
+    fn note_fill(&mut self, fill: &Fill) {
+        self.ended
+            .extend([fill.taker, fill.maker].iter().filter(|party| party.leaves == 0).map(|party| party.order_id));
+        if self.targets.contains_key(&fill.instrument) {
+            self.trades.get_or_insert(fill.trade_id..0).end = fill.trade_id + 1;
+        }
+    }
+
+    /// Follows the step that trades, so that no later one can meet an order that has ended in the recording.
+    fn end_matching(&mut self) {
+        if let Some(trades) = self.trades.take() {
+            self.push(Step::Traded(trades));
+        }
+        while let Some(id) = self.ended.pop() {
+            self.cancel(id, Step::End);
         }
     }
 
     /// Returns the target of an order, unless the order is left out.
     fn target(&self, instrument: u32, id: u64) -> Option<Target> {
-        self.targets.get(&instrument).copied().filter(|_| !self.left_out.contains(&id))
+        self.targets.get(&instrument).copied().filter(|_| self.totals.contains_key(&id))
     }
 
-    fn new_order(&mut self, order: NewOrder, attributes: Attributes) {
+    fn new_order(&mut self, order: NewOrder, attributes: Attributes, owner: Owner) {
         let Some(target) = self.targets.get(&order.instrument) else { return };
-        match converted(order, attributes, target) {
-            Some(order) => self.push(&order.into()),
-            None => self.leave_out(order.cl_ord_id),
+        let Some(new) = converted(order, attributes, target) else { return self.off_grid += 1 };
+        if order.ord_type == OrdType::Limit && new.order.time_in_force == TimeInForce::GoodTillCancel {
+            self.totals.insert(order.cl_ord_id, new.order.quantity);
         }
+        self.push(Step::New(new, owner));
     }
 
     fn replace(&mut self, replaced: &Replaced, rest: &mut &[Event]) {
         let Replaced { order_id: id, instrument, price, quantity, leaves, .. } = *replaced;
-        if let Some(ExtendedOrder { order, .. }) = self.stops.get_mut(&id) {
+        let owner = (replaced.session, replaced.cl_ord_id);
+        if let Some((ExtendedOrder { order, .. }, stop_owner)) = self.stops.get_mut(&id) {
+            *stop_owner = owner;
             (order.price, order.quantity) = (order.price.and(Some(price)), quantity);
             return;
         }
@@ -250,26 +370,25 @@ impl Player {
         let Some(target) = self.target(instrument, id) else { return };
         let quantity = quantity - prevented - self.filled_before.get(&id).unwrap_or(&0);
         match scaled(price, target.ticks).zip(scaled(quantity, target.lots)) {
-            _ if leaves == prevented => self.cancel(instrument, id),
+            _ if leaves == prevented => self.cancel(id, Step::Cancel),
             Some((price, quantity)) => {
-                self.push(&Command::Replace(ReplaceOrder { cl_ord_id: id, orig_cl_ord_id: id, price, quantity }));
+                if let Some(total) = self.totals.insert(id, quantity).filter(|total| *total > quantity) {
+                    self.push(Step::Shrink(ReduceOrder { orig_cl_ord_id: id, quantity: total - quantity }));
+                }
+                self.push(Step::Replace(ReplaceOrder { cl_ord_id: id, orig_cl_ord_id: id, price, quantity }, owner));
             }
             None => {
-                self.cancel(instrument, id);
-                self.leave_out(id);
+                self.cancel(id, Step::Cancel);
+                self.off_grid += 1;
             }
         }
     }
 
-    fn leave_out(&mut self, id: u64) {
-        self.left_out.insert(id);
-        self.script.off_grid += 1;
-    }
-
-    fn cancel(&mut self, instrument: u32, id: u64) {
+    /// Forgets an order, and cancels it with `step` if it may be resting.
+    fn cancel(&mut self, id: u64, step: fn(CancelOrder) -> Step) {
         self.filled_before.remove(&id);
-        if !self.left_out.remove(&id) && self.targets.contains_key(&instrument) {
-            self.push(&Command::Cancel(CancelOrder { orig_cl_ord_id: id }));
+        if self.totals.remove(&id).is_some() {
+            self.push(step(CancelOrder { orig_cl_ord_id: id }));
         }
     }
 
@@ -291,43 +410,13 @@ impl Player {
     fn set_phase(&mut self, instrument: u32, phase: TradingPhase) {
         if let Some(target) = self.targets.get_mut(&instrument) {
             target.phase = phase;
-            let instrument = target.instrument;
-            self.push_body(|body| {
-                message!(set_phase_codec::SetPhaseEncoder, body, |set| set.instrument(instrument).phase(phase))
-            });
+            let instrument = Some(target.instrument);
+            self.push(Step::Phase(SetPhase { instrument, phase }));
         }
     }
 
-    fn push(&mut self, command: &Command) {
-        let row = CommandRow { kind: command.template() as u8, ..CommandRow::default() };
-        let row = match *command {
-            Command::New(order) => CommandRow {
-                side: order.side.into(),
-                ord_type: order.ord_type.into(),
-                time_in_force: order.time_in_force.into(),
-                instrument: order.instrument,
-                cl_ord_id: order.cl_ord_id,
-                price: order.price.unwrap_or(NO_PRICE),
-                quantity: order.quantity,
-                ..row
-            },
-            Command::Cancel(CancelOrder { orig_cl_ord_id }) => CommandRow { orig_cl_ord_id, ..row },
-            Command::Reduce(ReduceOrder { orig_cl_ord_id, quantity }) => CommandRow { orig_cl_ord_id, quantity, ..row },
-            Command::Replace(ReplaceOrder { cl_ord_id, orig_cl_ord_id, price, quantity }) => {
-                CommandRow { cl_ord_id, orig_cl_ord_id, price, quantity, ..row }
-            }
-            _ => return self.push_body(|body| encode_order_command(command, body)),
-        };
-        self.script.rows.push(row);
-        self.script.times_ns.push(self.time_ns);
-    }
-
-    fn push_body(&mut self, write: impl FnOnce(&mut [u8]) -> usize) {
-        let mut body = [0; COMMAND_BODY_BYTES_MAX];
-        let length = write(&mut body);
-        self.script.bodies.push(body[..length].to_vec());
-        self.script.rows.push(CommandRow::default());
-        self.script.times_ns.push(self.time_ns);
+    fn push(&mut self, step: Step) {
+        self.steps.push_back((self.time_ns, step));
     }
 }
 
@@ -355,6 +444,19 @@ fn converted(order: NewOrder, attributes: Attributes, target: &Target) -> Option
     let (price, quantity) = (optional(order.price, target.ticks)?, scaled(order.quantity, target.lots)?);
     let order = NewOrder { price, quantity, instrument: target.instrument, time_in_force, ..order };
     Some(ExtendedOrder { order, attributes })
+}
+
+/// Returns a reported trade in the target's units.
+fn converted_report(fill: &Fill, target: &Target) -> Option<ReportTrade> {
+    let hundredths = scaled(100 * fill.price + i64::from(fill.price_offset), target.ticks)?;
+    let price = hundredths.checked_add(if fill.price_offset > 0 { 49 } else { 50 })? / 100; // keeps a tie's direction
+    let aggressor = match fill.taker_side {
+        _ if fill.auction => OptionalSide::Both,
+        Side::Buy => OptionalSide::Buy,
+        _ => OptionalSide::Sell,
+    };
+    let (quantity, price_offset) = (scaled(fill.quantity, target.lots)?, (hundredths - 100 * price) as i8);
+    Some(ReportTrade { instrument: target.instrument, price, quantity, aggressor, kind: fill.kind, price_offset })
 }
 
 /// Multiplies by a fraction. Returns `None` unless the result is a whole number.

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from seriatim.client import AsyncClient, Client, Link, administer, administer_async
     from seriatim.client._messages import SequencedMessage
     from seriatim.config import ClientConfig, NodeConfig, RecorderConfig
+    from seriatim.dataset.backtesting.run import backtest
     from seriatim.dataset.journal import open_journal
     from seriatim.errors import SeriatimError
     from seriatim.recorder import Recorder
@@ -46,6 +47,7 @@ __all__ = [
     "Service",
     "administer",
     "administer_async",
+    "backtest",
     "follow",
     "follow_async",
     "open_journal",
@@ -69,6 +71,7 @@ _MODULES = {
     "Service": "seriatim.services",
     "administer": "seriatim.client",
     "administer_async": "seriatim.client",
+    "backtest": "seriatim.dataset.backtesting.run",
     "follow": "seriatim.recorder.follow",
     "follow_async": "seriatim.recorder.follow",
     "open_journal": "seriatim.dataset.journal",

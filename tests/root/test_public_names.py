@@ -11,6 +11,7 @@ import seriatim
 from seriatim.client import AsyncClient, Client, Link, administer, administer_async
 from seriatim.client._messages import SequencedMessage
 from seriatim.config import ClientConfig, NodeConfig, RecorderConfig
+from seriatim.dataset.backtesting.run import backtest
 from seriatim.dataset.journal import open_journal
 from seriatim.errors import SeriatimError
 from seriatim.recorder import Recorder
@@ -39,6 +40,7 @@ PUBLIC = {
     "Service": Service,
     "administer": administer,
     "administer_async": administer_async,
+    "backtest": backtest,
     "follow": follow,
     "follow_async": follow_async,
     "open_journal": open_journal,

@@ -31,7 +31,7 @@ MAY_IMPORT = {
     "marketdata": SERVER | {"cluster", "recorder"},
     "services": SERVER | {"recorder"},
     "simulator": SERVER | {"cluster", "marketdata", "recorder", "services"},
-    "dataset": SERVER | {"marketdata", "recorder"},
+    "dataset": SERVER | {"marketdata", "recorder", "simulator"},
     "sinks": SERVER | {"dataset", "recorder"},
     "gateways": CLIENT | {"_reload", "cluster", "marketdata", "metrics", "sequencer"},
     "venue": SERVER | {"_reload", "cluster", "gateways"},

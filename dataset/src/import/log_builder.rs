@@ -1,5 +1,6 @@
 //! Builds a log without a node: stamps commands with given times, executes them, and seals them into blocks.
 
+use crate::encoding::encode;
 use engine::command::{Command, Instrument, TradingPhase};
 use engine::event::Event;
 use engine::index::Secret;
@@ -51,6 +52,7 @@ impl LogBuilder {
         Self { replica, ledger: Ledger::new(secret), rows, eventless, block, time_ns: 0, blocks }
     }
 
+    /// Returns the state after the last frame.
     pub fn replica(&self) -> &Replica {
         &self.replica
     }
@@ -62,6 +64,7 @@ impl LogBuilder {
         self.replica.save_with_ledger(cluster_id, Some(&self.ledger.encode(true)))
     }
 
+    /// Returns the engine of that state.
     pub fn engine(&self) -> &Engine {
         self.replica.engine()
     }
@@ -118,15 +121,7 @@ impl LogBuilder {
 
     /// Appends and executes a `DefineInstrument`. Returns false if the engine rejects it.
     pub fn define(&mut self, terms: &Instrument) -> bool {
-        self.session_command(BOOK_SESSION, |body| {
-            message!(define_instrument_codec::DefineInstrumentEncoder, body, |define| {
-                define.instrument(terms.id).symbol(&terms.symbol);
-                let mut tick = define.tick_size_encoder();
-                tick.mantissa(terms.tick_size.mantissa).exponent(terms.tick_size.exponent);
-                let mut lot = tick.parent().expect("a composite is inside a message").lot_size_encoder();
-                lot.mantissa(terms.lot_size.mantissa).exponent(terms.lot_size.exponent);
-            })
-        })
+        self.session_command(BOOK_SESSION, |body| encode(&Command::DefineInstrument(*terms), body))
     }
 
     /// Appends and executes a `SetPhase`.
@@ -144,6 +139,15 @@ impl LogBuilder {
         let length = write_command_header(&mut command, &fields, body_length);
         self.append(|block, stamp| block.append(stamp, &command[..length]));
         !matches!(self.events(), [Event::Rejected(_)])
+    }
+
+    /// Appends and executes a frame of another log, all of whose earlier frames this one has.
+    pub fn append_frame(&mut self, frame: &SequencedFrame) {
+        if self.block.remaining() < frame.length + FRAME_BYTES_MAX {
+            self.seal();
+        }
+        self.time_ns = frame.time_ns;
+        self.append(|block, stamp| block.append(stamp, frame.command.bytes));
     }
 
     fn node_command(&mut self, write: impl FnOnce(&mut [u8]) -> usize) {

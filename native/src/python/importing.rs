@@ -7,13 +7,13 @@ use crate::sequencer::replica::{State, apply_block, new_replica};
 use dataset::import::importer::{Crossing, Importer};
 use dataset::import::itch::{ItchDecoder, Stock, message_bytes};
 use dataset::import::row::{MarketRow, TradeRow};
+use dataset::play::script::Script;
 use dataset::play::{Player, Target};
 use engine::command::{Decimal, Instrument};
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use pyo3::types::PyByteArray;
 use sequencer::log::block::split;
-use sequencer::replica::Replica;
 use sequencer::replica::snapshot::ClusterId;
 use sequencer_io::secret::secret;
 use std::collections::BTreeMap;
@@ -116,27 +116,11 @@ fn itch_message_bytes(kind: u8) -> Option<usize> {
 
 /// The fields of a [`Target`], in its order.
 type TargetFields = (u32, u8, (i64, i64), (i64, i64));
-/// The fields of a `Script`, in its order.
-type ScriptFields<'py> = (Rows<'py>, Rows<'py>, Vec<Vec<u8>>, Vec<(usize, u64)>, u64);
+/// The fields of a [`Script`], in its order, and [`Player::off_grid`].
+type ScriptFields<'py> = (Rows<'py>, Rows<'py>, Vec<Vec<u8>>, Vec<usize>, u64);
 
 #[pyclass(name = "Player", module = "seriatim._core.importing")]
-struct PlayerHandle {
-    player: Player,
-    first_seq: u64,
-    has_started: bool,
-}
-
-impl PlayerHandle {
-    /// Passes the replica's latest frame to the player, which is started just before `first_seq`.
-    fn observe(&mut self, replica: &Replica) {
-        if self.has_started {
-            self.player.frame(replica.engine(), replica.events());
-        } else if replica.position().seq + 1 >= self.first_seq {
-            self.has_started = true;
-            self.player.start(replica.engine());
-        }
-    }
-}
+pub struct PlayerHandle(pub Player);
 
 #[pymethods]
 impl PlayerHandle {
@@ -144,8 +128,7 @@ impl PlayerHandle {
     fn new(targets: BTreeMap<u32, TargetFields>, first_seq: u64) -> Self {
         let target =
             |(instrument, phase, ticks, lots): TargetFields| Target { instrument, phase: phase.into(), ticks, lots };
-        let player = Player::new(targets.into_iter().map(|(id, fields)| (id, target(fields))).collect());
-        Self { player, first_seq, has_started: false }
+        Self(Player::new(targets.into_iter().map(|(id, fields)| (id, target(fields))).collect(), first_seq))
     }
 
     fn translate<'py>(
@@ -154,16 +137,20 @@ impl PlayerHandle {
         replica: &ReplicaHandle,
         blocks: Buffer<'_, u8>,
     ) -> PyResult<ScriptFields<'py>> {
-        let blocks = &*blocks;
+        self.apply(py, replica, &blocks)?;
+        let Script { times_ns, rows, bodies, precautions } = self.0.steps.drain(..).collect();
+        Ok((row_bytes(py, &times_ns), row_bytes(py, &rows), bodies, precautions, self.0.off_grid))
+    }
+}
+
+impl PlayerHandle {
+    /// Applies blocks to the replica, and adds their steps to the player's.
+    pub fn apply(&mut self, py: Python<'_>, replica: &ReplicaHandle, blocks: &[u8]) -> PyResult<()> {
         replica.call(py, |replica| {
-            if !self.has_started {
-                self.observe(replica);
-            }
+            self.0.start_if_due(replica);
             split(blocks)
-                .try_for_each(|block| apply_block(replica, block, |_, replica| self.observe(replica)).map(drop))
-        })?;
-        let script = std::mem::take(&mut self.player.script);
-        Ok((row_bytes(py, &script.times_ns), row_bytes(py, &script.rows), script.bodies, script.ended, script.off_grid))
+                .try_for_each(|block| apply_block(replica, block, |_, replica| self.0.observe(replica)).map(drop))
+        })
     }
 }
 

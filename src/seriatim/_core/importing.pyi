@@ -51,7 +51,5 @@ class Player:
     """
 
     def __new__(cls, targets: dict[int, tuple[int, int, tuple[int, int], tuple[int, int]]], first_seq: int) -> Self: ...
-    def translate(
-        self, replica: Replica, blocks: Buffer
-    ) -> tuple[bytearray, bytearray, list[bytes], list[tuple[int, int]], int]:
-        """Apply blocks to the replica, and return the fields of a `Script` of `dataset/src/play.rs`."""
+    def translate(self, replica: Replica, blocks: Buffer) -> tuple[bytearray, bytearray, list[bytes], list[int], int]:
+        """Apply blocks to the replica, and return the fields of a native `Script`, and the total of `off_grid`."""

@@ -1,12 +1,13 @@
 from collections.abc import Callable, Sequence
 from typing import Final, Self, TypeAlias, final
 
-from typing_extensions import disjoint_base
+from typing_extensions import Buffer, disjoint_base
 
 from seriatim._core.client import Request, Session
-from seriatim._core.replica import State
+from seriatim._core.importing import Player
+from seriatim._core.replica import Replica, State
 
-__all__ = ["Host", "Link", "Run", "Venue", "count_names", "fault_names", "set_clock"]
+__all__ = ["BacktestVenue", "Host", "Link", "Run", "Venue", "count_names", "fault_names", "set_clock"]
 
 _Outcome: TypeAlias = tuple[int, int, list[tuple[str, int]], str | None]
 """The fields of a `RunResult`."""
@@ -86,6 +87,32 @@ class Venue(Host):
     def injected(self) -> list[tuple[int, str]]: ...
     def timeline(self) -> list[tuple[int, str, int, int, bytes]]:
         """The newest entries: virtual time, kind, index of the client or member, number and data."""
+
+@final
+class BacktestVenue(Host):
+    """The venue of a backtest. `instruments` are defined at the start, with their terms in the recording's `last_state`.
+    `latencies_ns` are those of orders and of market data. `spool` is an empty file, which may be unlinked afterwards.
+    """
+
+    def __new__(
+        cls, last_state: Replica, instruments: Sequence[int], start_ns: int, latencies_ns: tuple[int, int], spool: str
+    ) -> Self: ...
+    def needs_blocks(self) -> bool: ...
+    def feed(self, player: Player, replica: Replica, blocks: Buffer) -> None:
+        """Apply the recording's next blocks to the replica, and queue their steps."""
+    def end_recording(self) -> None: ...
+    def start(self) -> None:
+        """Set up the books, and play the first instant."""
+    def take_stuck(self) -> bool:
+        """True, once, if the program keeps time from advancing."""
+    def close_clients(self) -> None: ...
+    def finish(self) -> dict[int | None, int]:
+        """End the log, and count the rejected recorded commands by reason; None for a lost session."""
+    def take_blocks(self) -> list[bytes]:
+        """The result's new blocks. Raises OSError if the spool could not be written."""
+    def state(self) -> State: ...
+    def snapshot(self, cluster_id: bytes) -> bytes:
+        """End the result's current block, and return the state after it."""
 
 @final
 class Link:

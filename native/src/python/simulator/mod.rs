@@ -1,5 +1,6 @@
 //! `seriatim._core.simulator`: complete runs, and venues whose clients the caller drives.
 
+mod backtest;
 mod clock;
 mod host;
 mod link;
@@ -16,6 +17,8 @@ use std::sync::Mutex;
 
 #[pymodule(submodule)]
 pub mod simulator {
+    #[pymodule_export]
+    use super::backtest::BacktestVenue;
     #[pymodule_export]
     use super::clock::set_clock;
     #[pymodule_export]

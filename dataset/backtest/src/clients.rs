@@ -1,0 +1,133 @@
+//! The program's links, and their connections. A link runs only when it has something to do.
+
+use crate::network::DelayLine;
+use client::config::Config;
+use client::link::Link;
+use client::transport::{Endpoint, Status};
+use simulator::actors::recorder::Replay;
+use simulator::environment::network::ChannelId;
+use simulator::environment::random::Random;
+use simulator::environment::transport::{SimulatedLink, SimulatedTransport, Socket};
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+struct Connection {
+    client: usize,
+    socket: Rc<RefCell<Socket>>,
+    /// `None` for a connection to the node.
+    replay: Option<Replay>,
+}
+
+#[derive(Default)]
+pub struct Clients {
+    pub links: Vec<SimulatedLink>,
+    /// Messages to the node.
+    pub up: DelayLine,
+    down: DelayLine,
+    latency_ns: i64,
+    connections: BTreeMap<ChannelId, Connection>,
+    last_channel: ChannelId,
+    /// The time at which a link must run next, by client. An idle link has no entry.
+    due_ns: BTreeMap<usize, i64>,
+}
+
+impl Clients {
+    pub fn new(latency_ns: i64) -> Self {
+        Self { latency_ns, ..Self::default() }
+    }
+
+    pub fn add(&mut self, timeout_ns: i64, reconnect_ns: i64) -> usize {
+        let members = vec!["the backtest's network".into()];
+        let config = Config { members, recorders: 1, timeout_ns, reconnect_ns, ..Config::default() };
+        self.links.push(Link::new(config, SimulatedTransport::new(Random::new(self.links.len() as u64))));
+        self.links.len() - 1
+    }
+
+    pub fn wake(&mut self, client: usize, now_ns: i64) {
+        self.due_ns.insert(client, now_ns);
+    }
+
+    pub fn due_ns(&self) -> i64 {
+        self.due_ns.values().copied().fold(self.up.due_ns().min(self.down.due_ns()), i64::min)
+    }
+
+    /// Puts the messages that a client has flushed in transit, and notices its new and its closed connections.
+    pub fn send(&mut self, client: usize, now_ns: i64) {
+        while let Some(socket) = self.links[client].transport.opened.pop() {
+            self.last_channel += 1;
+            socket.borrow_mut().channel = self.last_channel.to_string();
+            socket.borrow_mut().status = Status::Sending;
+            let replay = matches!(socket.borrow().endpoint, Endpoint::Recorder(_)).then(Replay::default);
+            self.connections.insert(self.last_channel, Connection { client, socket, replay });
+            self.wake(client, now_ns);
+        }
+        self.connections.retain(|channel, connection| {
+            let is_open = Rc::strong_count(&connection.socket) > 1;
+            if connection.replay.is_none() {
+                let socket = &mut *connection.socket.borrow_mut();
+                let due_ns = now_ns + delay_ns(socket, self.latency_ns);
+                while let Some(message) = socket.outbound.pop_front() {
+                    self.up.send(due_ns, *channel, Some(message));
+                }
+                if !is_open {
+                    self.up.send(due_ns, *channel, None);
+                }
+            }
+            is_open
+        });
+    }
+
+    /// Puts a message of the node in transit.
+    pub fn respond(&mut self, channel: ChannelId, message: Vec<u8>, now_ns: i64) {
+        if let Some(connection) = self.connections.get(&channel) {
+            self.down.send(now_ns + delay_ns(&connection.socket.borrow(), self.latency_ns), channel, Some(message));
+        }
+    }
+
+    /// Delivers the messages that have arrived, and runs the links that are due. `serve` is the recorder.
+    pub fn run(&mut self, now_ns: i64, clock_ns: i64, mut serve: impl FnMut(&mut Replay, &mut Socket)) {
+        while let Some(transit) = self.down.receive(now_ns) {
+            if let Some(connection) = self.connections.get(&transit.channel) {
+                let socket = &mut *connection.socket.borrow_mut();
+                socket.status = Status::Connected;
+                socket.inbound.extend(transit.message);
+                self.due_ns.insert(connection.client, now_ns);
+            }
+        }
+        while let Some((&client, _)) = self.due_ns.iter().find(|(_, due_ns)| **due_ns <= now_ns) {
+            for connection in self.connections.values_mut().filter(|connection| connection.client == client) {
+                connection.replay.iter_mut().for_each(|replay| serve(replay, &mut connection.socket.borrow_mut()));
+            }
+            let unread = self.unread(client);
+            match run_link(&mut self.links[client], clock_ns) {
+                _ if (1..unread).contains(&self.unread(client)) => {} // a poll reads only a few messages
+                Some(interval_ns) => self.wake(client, now_ns + interval_ns),
+                None => _ = self.due_ns.remove(&client),
+            }
+            self.send(client, now_ns);
+        }
+    }
+
+    fn unread(&self, client: usize) -> usize {
+        let own = self.connections.values().filter(|connection| connection.client == client);
+        own.map(|connection| connection.socket.borrow().inbound.len()).sum()
+    }
+}
+
+/// Returns the time that a message takes. Opening a connection takes none, so a logon is one round trip.
+fn delay_ns(socket: &Socket, latency_ns: i64) -> i64 {
+    if socket.status == Status::Connected { latency_ns } else { 0 }
+}
+
+/// Lets a link read and write. Returns the time after which it must run again, if no message wakes it. No message is
+/// ever lost, so only a logon or a catch-up needs the periodic work.
+fn run_link(link: &mut SimulatedLink, clock_ns: i64) -> Option<i64> {
+    let mut is_busy = !link.is_connected();
+    for slot in Vec::from_iter(link.slots()) {
+        link.receive(slot, usize::MAX, clock_ns);
+        is_busy |= link.session(slot).is_logging_on() || link.session(slot).is_catching_up();
+    }
+    link.notices.clear();
+    (is_busy && link.is_open()).then(|| link.do_work(clock_ns))
+}

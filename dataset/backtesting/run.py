@@ -1,0 +1,151 @@
+"""`seriatim.backtest`: runs an asyncio program against a recorded journal, in recorded time."""
+
+import asyncio
+import inspect
+import os
+import shutil
+import weakref
+from collections.abc import Callable, Coroutine, Iterable
+from contextlib import ExitStack, suppress
+from decimal import Decimal
+from numbers import Integral, Real
+from pathlib import Path
+from tempfile import mkdtemp
+from typing import Any
+
+from seriatim.dataset.backtesting.result import Backtest, parse_fee_rate
+from seriatim.dataset.backtesting.venue import RecordedVenue
+from seriatim.dataset.importing.new_journal import new_journal
+from seriatim.dataset.journal import Journal, open_journal
+from seriatim.dataset.source import JournalRange
+from seriatim.dataset.times import SECOND_NS, MomentLike
+from seriatim.errors import ConfigError, NoAnswer
+from seriatim.simulator.loop import VirtualLoop
+
+Program = Callable[[], Coroutine[Any, Any, object]] | Coroutine[Any, Any, object]
+
+ORDER_LATENCY_MAX_S = 2
+"""A client gives its connection up after five seconds of silence, so a round trip must be shorter."""
+MARKET_DATA_LATENCY_MAX_S = 3_600
+CLEANUP_S = 60
+"""Recorded time that the program has to end after it was cancelled."""
+
+
+def backtest(
+    journal: Journal | Path | str,
+    program: Program,
+    *,
+    out: Path | str | None = None,
+    since: MomentLike | None = None,
+    until: MomentLike | None = None,
+    symbols: Iterable[str] = (),
+    order_latency_s: float = 0,
+    market_data_latency_s: float = 0,
+    fee_rate: Decimal | float | str = 0,
+    seed: int = 0,
+) -> Backtest:
+    """Run `program`, an async function without arguments or a coroutine, against the orders recorded in `journal`.
+
+    The program starts at `since`, with the books of that moment, and its clients and receivers connect to the backtest.
+    At `until` it is cancelled, and may clean up. If it returns earlier, the recording plays on. `symbols` selects
+    instruments. Commands and their events each take `order_latency_s`; market data takes `market_data_latency_s`.
+    `fee_rate` is a fraction of the traded value, and `seed` determines the program's random numbers.
+
+    The resulting journal appears in the new directory `out` once it is complete; by default it is temporary.
+
+    Raises the program's exception, ConfigError, InstrumentLookupError, InvalidMoment, PositionGone and `JournalError`,
+    and NoAnswer if the program does not end when cancelled.
+    """
+    with ExitStack() as stack:
+        stack.callback(_discard, program)
+        _check(journal, program, out, seed)
+        latencies_ns = (
+            _latency_ns("order", order_latency_s, ORDER_LATENCY_MAX_S),
+            _latency_ns("market data", market_data_latency_s, MARKET_DATA_LATENCY_MAX_S),
+        )
+        rate, selected = parse_fee_rate(fee_rate), _symbols(symbols)
+        recorded = (journal if isinstance(journal, Journal) else open_journal(journal)).between(since, until)
+        temporary = _TemporaryFolder() if out is None else None
+        folder = temporary.path if temporary else Path(out or "").expanduser().absolute()
+        if folder.resolve().is_relative_to(recorded.source.folder.resolve()):
+            raise ConfigError(f"{folder} is inside the recorded journal: name a new directory for the result")
+        venue = RecordedVenue(stack, recorded.source, stack.enter_context(new_journal(folder)), selected, latencies_ns)
+        loop = VirtualLoop(venue.host, int(seed), venue.on_alarm)
+        stack.callback(loop.close)
+        # The program is cancelled just after the last recorded command has reached it.
+        loop.run(_run_until(loop, program, venue.end_ns + max(latencies_ns) + 1))
+        state = venue.finish()
+    recorded.source.on_progress = None
+    source = _ResultRange(folder, zone=recorded.source.zone)
+    source.temporary = temporary
+    return Backtest(journal=recorded._with(source), recorded=recorded, hash=state.header_hash[:8].hex(), fee_rate=rate)
+
+
+class _TemporaryFolder:
+    """A directory that is removed with this object, but not by a forked process."""
+
+    def __init__(self) -> None:
+        parent, pid = mkdtemp(prefix="seriatim-backtest-"), os.getpid()
+        self.path = Path(parent, "journal")
+        weakref.finalize(self, lambda: os.getpid() == pid and shutil.rmtree(parent, ignore_errors=True))
+
+
+class _ResultRange(JournalRange):
+    """Keeps a temporary journal for as long as any table or state can read it."""
+
+    temporary: _TemporaryFolder | None = None
+
+
+async def _run_until(loop: VirtualLoop, program: Program, end_ns: int) -> None:
+    coroutine = program if inspect.iscoroutine(program) else program()
+    if not inspect.iscoroutine(coroutine):
+        raise ConfigError(f"the program {program!r} is not an async function: define it with `async def`")
+    task, end = loop.create_task(coroutine), loop.create_future()
+    loop.call_at_ns(end_ns, lambda: end.set_result(None))
+    await asyncio.wait((task, end), return_when=asyncio.FIRST_COMPLETED)
+    if task.cancel():
+        await asyncio.wait((task,), timeout=CLEANUP_S)
+        if not task.done():
+            raise NoAnswer(f"the program is still running {CLEANUP_S} s after the end: let CancelledError end it")
+        if task.cancelled():
+            return
+    task.result()
+
+
+def _discard(program: object) -> None:
+    """Close a coroutine that has not started, which would otherwise warn."""
+    if inspect.iscoroutine(program) and inspect.getcoroutinestate(program) == inspect.CORO_CREATED:
+        program.close()
+
+
+def _check(journal: object, program: object, out: object, seed: object) -> None:
+    if not isinstance(journal, Journal | os.PathLike | str):
+        raise ConfigError(f"the journal is {journal!r}; pass its directory, or the result of open_journal")
+    if not isinstance(out, os.PathLike | str | None) or out == "":
+        raise ConfigError(f"out is {out!r}; pass a new directory, or None")
+    if not isinstance(seed, Integral) or not 0 <= int(seed) < 2**64:
+        raise ConfigError(f"the seed is {seed!r}; it must be an integer from 0 to 2**64 - 1")
+    if inspect.iscoroutine(program):
+        if inspect.getcoroutinestate(program) != inspect.CORO_CREATED:
+            raise ConfigError("this coroutine has run already; pass its function, which can run many times")
+    elif not callable(program):
+        raise ConfigError(f"the program is {program!r}; pass an async function")
+    else:
+        try:
+            with suppress(ValueError):  # it has no signature
+                inspect.signature(program, follow_wrapped=False).bind()
+        except TypeError as error:
+            raise ConfigError(f"the program gets no arguments ({error}); bind them with functools.partial") from None
+
+
+def _latency_ns(name: str, seconds: object, seconds_max: int) -> int:
+    if not isinstance(seconds, Real | Decimal) or not 0 <= float(seconds) <= seconds_max:
+        raise ConfigError(f"the {name} latency is {seconds!r}; it must be a number of seconds from 0 to {seconds_max}")
+    return round(float(seconds) * SECOND_NS)
+
+
+def _symbols(symbols: object) -> list[str]:
+    selected = list(symbols) if isinstance(symbols, Iterable) and not isinstance(symbols, str) else [symbols]
+    if not all(isinstance(each, str) for each in selected):
+        raise ConfigError(f"symbols is {symbols!r}; pass a list of symbols, such as ['AAPL']")
+    return [str(each) for each in selected]

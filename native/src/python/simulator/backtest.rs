@@ -1,0 +1,103 @@
+//! The venue of a backtest: takes the recording's blocks, and hands out those of the result.
+
+use super::host::Host;
+use crate::python::buffer::Buffer;
+use crate::python::importing::PlayerHandle;
+use crate::python::replica::ReplicaHandle;
+use crate::sequencer::replica::{State, new_replica};
+use backtest::{BacktestHost, Settings};
+use dataset::import::log_builder::LogBuilder;
+use dataset::play::Step;
+use engine::command::Command;
+use pyo3::prelude::*;
+use sequencer::replica::snapshot::ClusterId;
+use sequencer_io::secret::secret;
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::path::PathBuf;
+
+#[pyclass(frozen, extends = Host, module = "seriatim._core.simulator")]
+pub struct BacktestVenue(Host);
+
+impl BacktestVenue {
+    fn with<T>(&self, work: impl FnOnce(&mut BacktestHost) -> T) -> PyResult<T> {
+        self.0.with_as(work)
+    }
+
+    fn with_result<T>(&self, work: impl FnOnce(&mut LogBuilder) -> T) -> PyResult<T> {
+        Ok(self.with(|host| host.result().map(work))??)
+    }
+}
+
+#[pymethods]
+impl BacktestVenue {
+    #[new]
+    fn new(
+        py: Python<'_>,
+        last_state: &ReplicaHandle,
+        instruments: Vec<u32>,
+        start_ns: i64,
+        latencies_ns: (i64, i64),
+        spool: PathBuf,
+    ) -> PyResult<PyClassInitializer<Self>> {
+        let (sessions, terms) = last_state.call(py, |replica| {
+            let terms = instruments.iter().filter_map(|id| replica.engine().instrument(*id).copied());
+            Ok((replica.sessions().total_count(), Vec::from_iter(terms)))
+        })?;
+        let (order_latency_ns, market_data_latency_ns) = latencies_ns;
+        let settings = Settings { start_ns, order_latency_ns, market_data_latency_ns, sessions };
+        let spool = Box::new(File::options().read(true).write(true).open(spool)?);
+        let mut host = BacktestHost::new(settings, LogBuilder::new(new_replica(), secret()), spool);
+        host.steps.extend(terms.into_iter().map(|terms| (0, Step::Listing(Command::DefineInstrument(terms)))));
+        let host = Host::new(Box::new(host));
+        Ok(PyClassInitializer::from(host.share()).add_subclass(Self(host)))
+    }
+
+    fn needs_blocks(&self) -> PyResult<bool> {
+        self.with(|host| host.needs_steps())
+    }
+
+    fn feed(
+        &self,
+        py: Python<'_>,
+        player: &mut PlayerHandle,
+        replica: &ReplicaHandle,
+        blocks: Buffer<'_, u8>,
+    ) -> PyResult<()> {
+        player.apply(py, replica, &blocks)?;
+        self.with(|host| host.steps.append(&mut player.0.steps))
+    }
+
+    fn end_recording(&self) -> PyResult<()> {
+        self.with(|host| host.has_all_steps = true)
+    }
+
+    fn start(&self) -> PyResult<()> {
+        self.with(BacktestHost::start)
+    }
+
+    fn take_stuck(&self) -> PyResult<bool> {
+        self.with(BacktestHost::take_stuck)
+    }
+
+    fn close_clients(&self) -> PyResult<()> {
+        self.with(BacktestHost::close_clients)
+    }
+
+    fn finish(&self) -> PyResult<BTreeMap<Option<u8>, u64>> {
+        self.with(BacktestHost::finish)?;
+        self.with(|host| host.rejects().clone())
+    }
+
+    fn take_blocks(&self) -> PyResult<Vec<Vec<u8>>> {
+        self.with_result(|log| std::mem::take(&mut log.blocks))
+    }
+
+    fn state(&self) -> PyResult<State> {
+        self.with_result(|log| State::of(log.replica(), log.replica().log_position()))
+    }
+
+    fn snapshot(&self, cluster_id: ClusterId) -> PyResult<Vec<u8>> {
+        self.with_result(|log| log.snapshot(&cluster_id))
+    }
+}
