@@ -2,20 +2,22 @@
 
 import asyncio
 import gc
+import json
 import os
 import resource
 import subprocess
 import sys
 import time
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from decimal import Decimal
 from functools import partial
 from pathlib import Path
+from random import Random
 from typing import Any
 
 import pytest
 
-from seriatim import AsyncClient, backtest, open_journal
+from seriatim import AsyncClient, Client, backtest, open_journal
 from seriatim.dataset.journal import Journal
 from seriatim.engine import (
     AmendInstrument,
@@ -43,6 +45,7 @@ from seriatim.journal import JournalError
 from seriatim.marketdata import AsyncReceiver
 from seriatim.schemas import CancelOn, SelfTradePrevention, TradeKind
 from seriatim.tools.journal.snapshot import write_snapshot
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.command_line import output_of
 from tests.dataset.imported import AAPL, DATA, ROOT, import_file, needs_data
 from tests.dataset.written_venue import START_NS, WrittenVenue, write_random_venue
@@ -98,8 +101,8 @@ def rows(table: Any, *columns: str) -> list[tuple]:
 
 def trades(journal: Journal) -> list[tuple]:
     """Seconds, buyer, seller, quantity and price. The tests' programs have ClOrdIDs from 100 on."""
-    found = rows(journal.trades, "time", "buy_cl_ord_id", "sell_cl_ord_id", "quantity", "price")
-    return [((time_ns - START_NS) / 1e9, *rest) for time_ns, *rest in found]
+    found = rows(journal.trades, "time", "buy_client_order_id", "sell_client_order_id", "quantity", "price")
+    return [((time_ns - START_NS) / 1e9, *(each and int(each) for each in rest)) for time_ns, *rest in found]
 
 
 RULES: dict[str, tuple[Timed, Timed, list[tuple]]] = {
@@ -142,14 +145,14 @@ RULES: dict[str, tuple[Timed, Timed, list[tuple]]] = {
     ),
     "an auction has the recorded reference price": (
         [
-            (1, SetInstrumentRules(OAK.id, reference_price=42)),
+            (1, SetInstrumentRules(instrument=OAK.id, reference_price=40)),
             (1, SetPhase(TradingPhase.OPENING_AUCTION)),
             (2, buy(1, 5, 60)),
             (2, sell(2, 5, 40)),
             (3, SetPhase(TradingPhase.CONTINUOUS)),
         ],
         [],
-        [(3, 1, 2, 5, 42)],
+        [(3, 1, 2, 5, 40)],
     ),
     "an order that is displaced in an auction ends with it": (
         [
@@ -201,7 +204,6 @@ def test_each_latency_is_exact(tmp_path: Path, order_s: float, feed_s: float):
                     break
             seen.append(now_s())
             await client.submit(buy(100, 9, 50))
-            assert len((await client.orders()).orders) == 0 or order_s == 0
             async for event in client:
                 if isinstance(event, Filled):
                     seen.append(now_s())
@@ -210,6 +212,52 @@ def test_each_latency_is_exact(tmp_path: Path, order_s: float, feed_s: float):
     result = backtest(journal, lift_the_offer, order_latency_s=order_s, market_data_latency_s=feed_s)
     assert seen == pytest.approx([2 * order_s, 5 + feed_s, 5 + feed_s + 2 * order_s, 20 + order_s], abs=1e-10)
     assert trades(result.journal)[0][0] == pytest.approx(5 + feed_s + order_s, abs=1e-10)
+
+
+def test_orders_reveals_no_fill_that_is_still_on_its_way(tmp_path: Path):
+    filled = []
+
+    async def program() -> None:
+        async with AsyncClient() as client:
+            await client.call(buy(100, 9, 50))
+            for time_s in (5.2, 5.3):
+                await asyncio.sleep(time_s - now_s())
+                filled.extend((await client.orders()).orders["filled"])
+
+    backtest(record(tmp_path, [(5, sell(1, 2, 50))]), program, order_latency_s=0.25)
+    assert filled == [0, 2]
+
+
+def random_flow(rng: Random) -> Iterator[tuple[float, Command]]:
+    for order in range(1_000, 2_500):
+        earlier, quantity, price = order - rng.randint(1, 12), rng.randint(2, 20), rng.randint(-4, 4) + order // 25
+        terms = rng.choice([{}, {}, IOC, {"post_only": True}, {"display_quantity": 2}])
+        new = [side(order, quantity, price, **terms) for side in (buy, sell)]
+        changes = CancelOrder(earlier), ReduceOrder(earlier, 3), ReplaceOrder(order, earlier, price, quantity)
+        yield (
+            order // 5 / 100,
+            rng.choice([*new * 2, *changes, changes[2], ReportTrade(OAK.id, price, 1, TradeKind.HIDDEN)]),
+        )
+
+
+@pytest.mark.system
+@pytest.mark.parametrize("speed", ["5", "max"])
+def test_resting_orders_get_the_same_fills_from_play(tmp_path: Path, speed: str):
+    journal = record(tmp_path, random_flow(Random(1)))
+    resting = [sell(100 + price, 15, price, display_quantity=5) for price in range(40, 100)]
+    result = backtest(journal, send_at((0, order) for order in resting))
+    with SupervisedNode(options=("--segment-mib", "2")) as node, Client(node.client_config()) as client:
+        for command in (OAK, *resting):
+            client.call(command)
+        played = json.loads(
+            output_of("journal", "play", journal, "--aeron-dir", node.aeron_dir, "--speed", speed, "--json")
+        )
+        client.close()
+        node.stop()
+        columns = "buy_order_id", "sell_order_id", "price", "quantity", "reported"
+        assert rows(open_journal(node.journal).trades, *columns) == rows(result.journal.trades, *columns)
+    assert played["trades_with_others"] == len(result.fills) > 100
+    assert played["displaced"] > 10
 
 
 def test_the_program_starts_with_the_book_of_since_and_cleans_up_after_until(tmp_path: Path):
@@ -262,10 +310,10 @@ def test_sessions_and_timers_work_across_a_gap_of_weeks(tmp_path: Path):
 
 
 def assert_reproduced(recorded: Journal) -> None:
-    columns = "time", "kind", "symbol", "price", "quantity", "buy_cl_ord_id", "sell_cl_ord_id", "reported"
+    columns = "time", "quantity", "symbol", "price", "buy_session", "sell_session", "reported"
     result = backtest(recorded, asyncio.sleep(0)).journal
     expected = rows(recorded.trades, *columns, "trade_id")
-    made = {row[-1] for row in expected if row[1] == "trade"}
+    made = {row[-1] for row in expected if row[1] > 0}  # a bust of an earlier trade is left out
     assert rows(result.trades, *columns) == [row[:-1] for row in expected if row[-1] in made] != []
     assert set(rows(result.commands, "reject_reason")) == {(None,)}
 

@@ -90,7 +90,7 @@ class Venue(Host):
 
 @final
 class BacktestVenue(Host):
-    """The venue of a backtest. `instruments` are defined at the start, with their terms in the recording's `last_state`.
+    """The venue of a backtest. `instruments` are defined at the start, with the terms of the recorded `last_state`.
     `latencies_ns` are those of orders and of market data. `spool` is an empty file, which may be unlinked afterwards.
     """
 
