@@ -1,9 +1,10 @@
-"""Imports a user's service class."""
+"""Imports a user's module or service class."""
 
 import importlib
 import importlib.util
 import os
 import sys
+import traceback
 from pathlib import Path
 from types import ModuleType
 
@@ -18,19 +19,32 @@ def load_class(target: str) -> type[Service]:
     source, _, name = target.rpartition(":")
     if not source or not name.isidentifier():
         raise ConfigError(f"{target!r} names no class; write module:Class or file.py:Class")
-    if source.endswith(".py") and not Path(source).is_file():
-        raise ConfigError(f"there is no file {source}")
-    try:
-        module = _import_file(Path(source).resolve()) if source.endswith(".py") else _import_module(source)
-    except (Exception, SystemExit) as error:
-        if isinstance(error, ModuleNotFoundError) and f"{source}.".startswith(f"{error.name}."):
-            raise ConfigError(f"there is no module {source}; install it, or name its file: file.py:{name}") from None
-        raise ServiceFailed(f"importing {source} raised {error!r}", 0) from error
+    module = load_module(source, name)
     classes = {key: each for key, each in vars(module).items() if isinstance(each, type) and each is not Service}
     services = {key: each for key, each in classes.items() if issubclass(each, Service)}
     if name not in services:
         raise ConfigError(f"{source} has no seriatim.Service named {name}; it has {', '.join(services) or 'none'}")
     return services[name]
+
+
+def load_module(source: str, name: str) -> ModuleType:
+    """Import the module or file that defines `name`. Raises ConfigError, and ServiceFailed if its code raises."""
+    if source.endswith(".py") and not Path(source).is_file():
+        raise ConfigError(f"there is no file {source}")
+    try:
+        return _import_file(Path(source).resolve()) if source.endswith(".py") else _import_module(source)
+    except (Exception, SystemExit) as error:
+        if isinstance(error, ModuleNotFoundError) and f"{source}.".startswith(f"{error.name}."):
+            raise ConfigError(f"there is no module {source}; install it, or name its file: file.py:{name}") from None
+        raise ServiceFailed(f"importing {source} raised {error!r}", 0) from error
+
+
+def print_user_traceback(error: BaseException) -> None:
+    """Print an exception from the user's first frame on."""
+    frames = error.__traceback__
+    while frames and frames.tb_frame.f_globals.get("__name__", "").startswith(("seriatim.", "importlib")):
+        frames = frames.tb_next
+    traceback.print_exception(type(error), error, frames)
 
 
 def new_machine(service_class: type[Service], service: ServiceId) -> ServiceMachine:

@@ -3,7 +3,6 @@
 import json
 import os
 import sys
-import traceback
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, redirect_stdout
 from itertools import chain, islice
@@ -17,7 +16,7 @@ from seriatim.errors import ConfigError, FollowRefused, LogRewound, PositionGone
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.services._comparison import compare_outputs
 from seriatim.services._copy import CopySettings, missing_history, position_problem
-from seriatim.services._loading import load_class, new_machine
+from seriatim.services._loading import load_class, new_machine, print_user_traceback
 from seriatim.services._machine import ServiceMachine, check_name
 from seriatim.services._process import run_copy
 from seriatim.services._service import Service
@@ -139,10 +138,7 @@ def _user_traceback() -> Iterator[None]:
         yield
     except ServiceFailed as failure:
         if (cause := failure.__cause__) is not None:
-            frames = cause.__traceback__
-            while frames and frames.tb_frame.f_globals.get("__name__", "").startswith(("seriatim.", "importlib")):
-                frames = frames.tb_next
-            traceback.print_exception(type(cause), cause, frames)
+            print_user_traceback(cause)
         raise
 
 

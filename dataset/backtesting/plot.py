@@ -10,7 +10,7 @@ from matplotlib import dates
 from matplotlib.figure import Figure
 from numpy.typing import NDArray
 
-from seriatim.dataset.backtesting.result import Backtest
+from seriatim.dataset.backtesting.summary import ProgramActivity
 from seriatim.dataset.chart import ASK, BID, GREY, INK, label_panels
 from seriatim.dataset.journal import Journal
 from seriatim.dataset.market_series import MarketSeries, market_series
@@ -31,11 +31,11 @@ def check_path(path: Path) -> None:
         raise ConfigError(f"there is no directory {path.parent} for the plot")
 
 
-def draw(result: Backtest, recorded: Journal, fee_rate: Decimal, symbol: str | None, zone: tzinfo) -> Figure:
+def draw(activity: ProgramActivity, recorded: Journal, fee_rate: Decimal, symbol: str | None, zone: tzinfo) -> Figure:
     """Three panels over one time axis. The position changes at each fill; prices and profit are sampled."""
-    span_ns = result.journal.source.start_ns, result.journal.source.end.time_ns
-    series = market_series(Journal(recorded.source, DECIMALS_MAX), symbol, span_ns)
-    fills = result.fills.filter(result.fills["instrument"].to_numpy() == series.instrument.id)
+    span_ns = activity.journal.source.start_ns, activity.journal.source.end.time_ns
+    series = market_series(Journal(recorded.source, DECIMALS_MAX), symbol or activity.busiest_symbol(), span_ns)
+    fills = activity.fills_of(series.instrument.id)
     times_ns = fills["time"].cast(pa.int64()).to_numpy()
     prices, quantities = (fills[name].cast(pa.float64()).to_numpy() for name in ("price", "quantity"))
     bought = np.where(fills["side"].to_numpy() == "buy", quantities, -quantities)

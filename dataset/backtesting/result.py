@@ -65,7 +65,9 @@ class Backtest:
 
     @cached_property
     def summary(self) -> dict[str, InstrumentSummary]:
-        """The totals of each instrument for which the program sent an order, by symbol."""
+        """The totals of each instrument for which the program sent an order, by its latest symbol. A delisted
+        instrument whose symbol was reused has its id appended: "OAK (1)".
+        """
         return self._activity.summary(self._recorded, self._fee_rate)
 
     @cached_property
@@ -87,11 +89,8 @@ class Backtest:
 
         if path is not None:
             check_path(path := Path(path).expanduser())
-        if symbol is None:
-            symbol = max(self.summary, key=lambda each: self.summary[each].fills, default=None)
-        figure = draw(
-            self, self._recorded, self._fee_rate, symbol, parse_zone(zone or self._recorded.source.zone or UTC)
-        )
+        axis_zone = parse_zone(zone or self._recorded.source.zone or UTC)
+        figure = draw(self._activity, self._recorded, self._fee_rate, symbol, axis_zone)
         if path is not None:
             write_file(path, render(figure, as_html=path.suffix.lower() != ".png"))
         return figure

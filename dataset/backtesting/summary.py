@@ -1,14 +1,14 @@
 """Reads a program's orders and fills from the journal of a backtest, and totals them."""
 
 from collections import Counter
-from collections.abc import Collection, Iterator
+from collections.abc import Iterator
 from decimal import Context, Decimal, localcontext
 
 import pyarrow as pa
 
 from seriatim.dataset._valid_trades import pc, valid_trades
 from seriatim.dataset.backtesting.result import RECORDING_USER, InstrumentSummary
-from seriatim.dataset.identity import instruments_at
+from seriatim.dataset.identity import current_ids, holders_of, instruments_at
 from seriatim.dataset.journal import Journal
 from seriatim.dataset.tables import DECIMALS, DECIMALS_MAX, Table
 
@@ -23,21 +23,22 @@ class ProgramActivity:
 
     def __init__(self, journal: Journal) -> None:
         self._instruments = table = instruments_at(journal.source, journal.last_seq)
+        self._current = current_ids(table)
         all_terms = *table, *(table[each] for each in table.retired)
         places = (-int(size.as_tuple().exponent) for each in all_terms for size in (each.tick_size, each.lot_size))
-        self._journal = Journal(journal.source, max([DECIMALS, *places]))
+        self.journal = Journal(journal.source, max([DECIMALS, *places]))
         self._orders, self._rejected = Counter[int](), Counter[int]()
         self.fills = self._scan()
 
     def _scan(self) -> pa.Table:
         """Count the orders, and return the fills."""
-        table = self._journal.order_events.select("user", "kind", *FILL_COLUMNS)
+        table = self.journal.order_events.select("user", "kind", *FILL_COLUMNS)
         fills, busted = [], []
         for events in _program_rows(table):
             kinds = events["kind"]
-            is_listed = events["symbol"].is_valid()
             for kind, counts in ("accepted", self._orders), ("rejected", self._orders), ("rejected", self._rejected):
-                counts.update(events["instrument"].filter(pc.and_(is_listed, pc.equal(kinds, kind))).to_pylist())
+                ids = events["instrument"].filter(pc.equal(kinds, kind)).to_pylist()
+                counts.update(self._current[each] for each in ids if each in self._current)
             fills.append(events.filter(pc.equal(kinds, "filled")))
             busted += events["trade_id"].filter(pc.equal(kinds, "busted")).to_pylist()
         rows = pa.Table.from_batches(fills, table.schema).select(FILL_COLUMNS)
@@ -46,19 +47,35 @@ class ProgramActivity:
 
     def rejects(self) -> dict[str, int]:
         """The number of rejected commands by reason, the most frequent first."""
-        batches = _program_rows(self._journal.commands.select("user", "reject_reason"))
+        batches = _program_rows(self.journal.commands.select("user", "reject_reason"))
         reasons = (reason for batch in batches for reason in batch["reject_reason"].drop_null().to_pylist())
         return dict(Counter(reasons).most_common())
 
     def summary(self, recorded: Journal, fee_rate: Decimal) -> dict[str, InstrumentSummary]:
         """The totals by symbol, marked at the prices of `recorded`."""
         with localcontext(_EXACT):
-            marks = _mark_prices(recorded, self._orders)
-            symbols = sorted((self._instruments[each].symbol, each) for each in self._orders)
+            marks = _mark_prices(recorded, {each: self._ids(each) for each in self._orders})
+            symbols = sorted((self._label(each), each) for each in self._orders)
             return {symbol: self._totals(each, marks.get(each), fee_rate) for symbol, each in symbols}
 
+    def busiest_symbol(self) -> str | None:
+        """The symbol with the most fills, or else orders."""
+        busiest = max(self._orders, key=lambda each: (len(self.fills_of(each)), self._orders[each]), default=None)
+        return None if busiest is None else self._instruments[busiest].symbol
+
+    def fills_of(self, instrument: int) -> pa.Table:
+        """The fills of the instrument with this latest id, across its amendments."""
+        return self.fills.filter(pc.is_in(self.fills["instrument"], self._ids(instrument)))
+
+    def _ids(self, instrument: int) -> pa.Array:
+        return pa.array([each for each, latest in self._current.items() if latest == instrument], pa.uint32())
+
+    def _label(self, instrument: int) -> str:
+        symbol = self._instruments[instrument].symbol
+        return symbol if holders_of(self._instruments, symbol) == {instrument} else f"{symbol} ({instrument})"
+
     def _totals(self, instrument: int, mark: Decimal | None, fee_rate: Decimal) -> InstrumentSummary:
-        fills = self.fills.filter(pc.equal(self.fills["instrument"], instrument))
+        fills = self.fills_of(instrument)
         bought = sold = cash = fees = Decimal(0)
         for fill in fills.select(("side", "price", "quantity")).to_pylist():
             value = fill["price"] * fill["quantity"]
@@ -85,8 +102,8 @@ def _program_rows(table: Table) -> Iterator[pa.RecordBatch]:
     return (batch.filter(pc.not_equal(batch["user"], RECORDING_USER)) for batch in table.batches())
 
 
-def _mark_prices(recorded: Journal, instruments: Collection[int]) -> dict[int, Decimal]:
-    """The `mark_price` of each instrument that has one."""
+def _mark_prices(recorded: Journal, instruments: dict[int, pa.Array]) -> dict[int, Decimal]:
+    """The `mark_price` of each instrument that has one. `instruments` maps its latest id to all its ids."""
     state, marks = recorded.at(), dict[int, Decimal]()
     for instrument in (terms.id for terms in state.instruments if terms.id in instruments):
         book = state.book(instrument, 1)
@@ -95,7 +112,7 @@ def _mark_prices(recorded: Journal, instruments: Collection[int]) -> dict[int, D
     if unmarked := [each for each in instruments if each not in marks]:
         for trades in valid_trades(recorded.source.to_end(), recorded.last_seq, DECIMALS_MAX):
             for instrument in unmarked:
-                if len(prices := trades["price"].filter(pc.equal(trades["instrument"], instrument))):
+                if len(prices := trades["price"].filter(pc.is_in(trades["instrument"], instruments[instrument]))):
                     marks[instrument] = prices[-1].as_py()
     return marks
 

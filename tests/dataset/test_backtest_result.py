@@ -9,7 +9,17 @@ import pytest
 
 from seriatim import open_journal
 from seriatim.dataset.backtesting.result import RECORDING_USER, Backtest, parse_fee_rate
-from seriatim.engine import BustTrade, CancelOrder, Instrument, NewOrder, SetPhase, Side, TradingPhase
+from seriatim.engine import (
+    AmendInstrument,
+    BustTrade,
+    CancelOrder,
+    DelistInstrument,
+    Instrument,
+    NewOrder,
+    SetPhase,
+    Side,
+    TradingPhase,
+)
 from seriatim.errors import ConfigError
 from tests.dataset.timed_journals import SECOND, START_NS, entry, opening, write
 
@@ -62,6 +72,15 @@ def test_tiny_amounts_are_exact_and_a_position_without_a_mark_has_no_profit(tmp_
     orders = ((session, NewOrder(1, 3, side, 3, 7)) for session, side in ((MARKET, Side.BUY), (FIRST, Side.SELL)))
     totals = result_of(tmp_path, terms, *orders, fee_rate=0.1).summary["TINY"]
     assert (totals.position, totals.fees, totals.profit) == (Decimal("-3e-8"), Decimal("21e-21"), None)
+
+
+def test_totals_follow_an_amendment_and_not_a_reused_symbol(tmp_path: Path):
+    changes = DelistInstrument(2), AmendInstrument(1, Instrument(3, "ELM", Decimal(1), Decimal(2)))
+    orders = NewOrder(8, 3, Side.BUY, 9, 11), NewOrder(9, 3, Side.SELL, 9, 13)
+    later = *((MARKET, each) for each in (*changes, *orders)), (FIRST, NewOrder(7, 3, Side.SELL, 1, 11))
+    summary = result_of(tmp_path, ASK, BUY_TEN, (FIRST, NewOrder(2, 2, Side.BUY, 1, 1)), *later).summary
+    assert list(summary) == ["ELM", "ELM (2)"]
+    assert (summary["ELM"].orders, summary["ELM"].position, summary["ELM"].profit) == (2, 8, Decimal("16.9"))
 
 
 @pytest.mark.parametrize("rate", ["1bp", "nan", float("inf"), 1, -2, None])

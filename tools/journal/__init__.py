@@ -8,6 +8,7 @@ import click
 from seriatim.auth.keys import read_key
 from seriatim.dataset.times import Moment
 from seriatim.sequencer.recovery.poison import skip_poison
+from seriatim.tools.journal.backtest import backtest_command
 from seriatim.tools.journal.diff import diff_command
 from seriatim.tools.journal.dump import dump_command
 from seriatim.tools.journal.import_file import import_command
@@ -166,6 +167,7 @@ command.add_command(order_command)
 command.add_command(plot_command)
 command.add_command(import_command)
 command.add_command(play_command)
+command.add_command(backtest_command)
 command.add_command(verify_command)
 command.add_command(seal_command)
 command.add_command(backup_command)
