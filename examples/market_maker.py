@@ -7,7 +7,7 @@ from itertools import count
 from seriatim import AsyncClient, engine
 from seriatim.engine import ConfigureSession, Filled, MassCancel, NewOrder, Side, TradeBusted
 from seriatim.marketdata import AsyncReceiver
-from seriatim.schemas import CancelOn
+from seriatim.schemas import CancelOn, CancelReason
 
 INSTRUMENT, FIRST_PRICE, HALF_SPREAD, QUANTITY = 1, 10_000, 5, 10
 
@@ -30,6 +30,8 @@ class MarketMaker:
                 case Filled(side=side, quantity=quantity) | TradeBusted(side=side, quantity=quantity):
                     bought = quantity if side == Side.BUY else -quantity
                     self.position += bought if isinstance(event, Filled) else -bought
+                    self.is_stale.set()
+                case engine.Cancelled(reason=CancelReason.DISCONNECTED):
                     self.is_stale.set()
                 case engine.Rejected() | engine.EventsMissed() | engine.SessionClosed():
                     print(event, flush=True)

@@ -185,7 +185,16 @@ class SimulatedVenue(FailoverVenue):
 
         It also raises the error of a task that nobody has awaited. Threads and real sockets raise NotSimulated.
         """
+        if not self._timing.is_production:
+            raise ConfigError(
+                'a failover of milliseconds would not test a program\'s timeouts; pass timing="production"'
+            )
         return self._loop.run(program)
+
+    @property
+    def _runs_program(self) -> bool:
+        """True in a call from a task. The other tasks then run on while that call lets time pass."""
+        return "_loop" in vars(self) and self._loop.is_running()
 
     @cached_property
     def _loop(self) -> VirtualLoop:
@@ -197,11 +206,12 @@ class SimulatedVenue(FailoverVenue):
         """
         if not isinstance(steps, SupportsIndex) or steps.__index__() < 0:
             raise ConfigError(f"steps must be a non-negative integer, not {steps!r}")
-        for done in range(0, steps, STEPS_PER_CALL):
-            remaining = min(STEPS_PER_CALL, steps - done)
+        batch = 1 if self._runs_program else STEPS_PER_CALL
+        for done in range(0, steps, batch):
+            remaining = min(batch, steps - done)
             while remaining := self.native.step(remaining, bool(faults)):
                 self._services.on_alarm()
-            self._raise_on_violation()
+            self._after_steps()
 
     def advance(self, seconds: float) -> None:
         """Let at least this much virtual time pass, and skip the idle periods between the services' timers.
@@ -252,7 +262,11 @@ class SimulatedVenue(FailoverVenue):
 
         It also waits for the services' outputs, but not for timers that are not due. It raises ServiceDiverged if a
         service differs from a replay, reads the wall clock, or has an incomplete snapshot.
+
+        Called from a coroutine, it also ends the seed's faults for good, so that the program can come to rest.
         """
+        if self._runs_program:
+            self.native.end_faults()
         self.heal()
         self.native.resume_clients()
         self._settle(lambda: self.native.unsettled() is None)
@@ -338,9 +352,16 @@ class SimulatedVenue(FailoverVenue):
         if not self._timing.is_production:
             self.run(STEPS_PER_POLL, faults=faults)
             return
+        if self._runs_program:
+            until_ns = min(until_ns, self.now_ns + POLL_NS)
         if self.native.run_to(until_ns, faults):
             self._services.on_alarm()
+        self._after_steps()
+
+    def _after_steps(self) -> None:
         self._raise_on_violation()
+        if self._runs_program:
+            self._loop.run_other_tasks()
 
     def _run_until(self, condition: Callable[[], object], *, faults: bool, timeout_s: float | None = None) -> bool:
         """Advance the simulation until `condition()` is true. Return False on a timeout."""

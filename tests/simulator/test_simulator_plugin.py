@@ -28,8 +28,8 @@ def run_pytest(directory: Path, source: str, *arguments: str) -> str:
 
 
 INVALID_MARKERS = [
-    ("simulated_venue", "5", "takes seeds, faults, clients, durability, nodes by name, not 5 without a name"),
-    ("simulated_venue", "bogus=1", "takes seeds, faults, clients, durability, nodes by name, not 'bogus'"),
+    ("simulated_venue", "5", "takes seeds, faults, clients, durability, nodes, timing by name, not 5 without a name"),
+    ("simulated_venue", "bogus=1", "takes seeds, faults, clients, durability, nodes, timing by name, not 'bogus'"),
     ("simulated_venue", "seeds=0", "needs seeds to be an integer of at least 1, not 0"),
     ("simulated_venue", "seeds=-2", "needs seeds to be an integer of at least 1, not -2"),
     ("simulated_venue", "seeds='x'", "needs seeds to be an integer of at least 1, not 'x'"),
@@ -176,3 +176,37 @@ def test_a_failure_is_reported_with_a_timeline_and_shrunk_to_one_fault(tmp_path:
 @given(st.sets(st.integers(1, 40)))
 def test_shrinking_keeps_exactly_the_needed_faults(needed: set[int]):
     assert list(shrink_faults(range(1, 41), needed.issubset)) == sorted(needed)
+
+
+ASYNC_TESTS = """
+import asyncio
+from seriatim import AsyncClient
+
+@pytest.fixture
+async def client():
+    async with AsyncClient() as connected:
+        yield connected
+
+@mark(nodes=3, seeds=2, faults=())
+class TestInAClass:
+    @pytest.fixture
+    async def ticker(self):
+        self.task = asyncio.create_task(asyncio.sleep(60, "done"))
+
+    async def test_passes(self, client, ticker, simulated_venue):
+        simulated_venue.pause(simulated_venue.leader())
+        with pytest.raises(TimeoutError):
+            await asyncio.wait_for(client.publish("topic", b""), 0.25)
+        assert await self.task == "done"
+
+@mark(faults=("crash",))
+async def test_fails(simulated_venue, client):
+    await asyncio.sleep(30)
+    assert client.epoch == 1
+"""
+
+
+def test_async_tests_and_fixtures_run_in_virtual_time_and_shrink(tmp_path: Path):
+    output = run_pytest(tmp_path, ASYNC_TESTS, "-Werror", "--seriatim-shrink", "200")
+    assert "1 failed, 2 passed in" in output, output
+    assert re.search(r"it fails with 1 of \d+ faults", output)

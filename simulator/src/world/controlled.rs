@@ -265,6 +265,11 @@ impl ControlledWorld {
         self.apply_outages();
     }
 
+    /// Leaves out all further faults of the seed.
+    pub fn end_faults(&mut self) {
+        self.selection = Some(BTreeSet::new());
+    }
+
     /// Clears the lasting faults, the caller's included.
     pub fn clear_faults(&mut self) {
         self.note("clears the faults");

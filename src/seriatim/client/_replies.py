@@ -8,6 +8,7 @@ from concurrent.futures import Future
 from contextlib import contextmanager
 from dataclasses import replace
 
+from seriatim._common.virtual import require_real_time
 from seriatim.client._messages import SequencedMessage
 from seriatim.client._native_link import NativeLink
 from seriatim.errors import Disconnected, FollowRefused, NoAnswer
@@ -41,6 +42,7 @@ class Replies:
     @contextmanager
     def expecting(self, seq: int, session: int, epoch: int) -> Generator[Future[SequencedMessage]]:
         """Yield the future of the first reply to the request `seq`."""
+        require_real_time("wait for a reply in a blocking call", "use AsyncClient")
         future = Future[SequencedMessage]()
         future.set_running_or_notify_cancel()  # so that asyncio cannot cancel it under the stream's thread
         try:

@@ -156,6 +156,10 @@ impl Venue {
         self.with(|venue| venue.set_recorder_absent(is_absent))
     }
 
+    fn end_faults(&self) -> PyResult<()> {
+        self.with(ControlledWorld::end_faults)
+    }
+
     fn clear_faults(&self) -> PyResult<()> {
         self.with(ControlledWorld::clear_faults)
     }
