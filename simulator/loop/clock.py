@@ -1,5 +1,6 @@
 """The functions of `time` and `datetime`, as a program in virtual time sees them."""
 
+import _thread
 import math
 import os
 import sys
@@ -72,3 +73,8 @@ class VirtualClock:
         """Seed `uuid4`, the usual idempotency key. Other callers may be making secrets."""
         is_for_uuid = sys._getframe(1).f_globals.get("__name__") == "uuid"
         return self._random.randbytes(count) if is_for_uuid else os.urandom(count)
+
+    def start_new_thread(self, _: object, *arguments: Any) -> int:
+        """Raise the audit event, which early releases of Python 3.11 omit."""
+        sys.audit("_thread.start_new_thread", *arguments)
+        return _thread.start_new_thread(*arguments)

@@ -41,9 +41,22 @@ BUGS = {
         async for event in events():"""
     },
     "misses that a disconnect cancelled its quotes": {"reason=CancelReason.DISCONNECTED": "reason=None"},
-    "goes on without a cancel that timed out": {
-        CANCEL: """with suppress(TimeoutError):
-                await asyncio.wait_for(self.client.call(MassCancel(INSTRUMENT)), 0.25)"""
+    "loses a fill while it waits for responses": {
+        "await self.is_stale.wait()": """await asyncio.sleep(0.02)
+            if self.client.answered < self.client.next_number - 1:
+                await self.client.wait_all()
+            await self.is_stale.wait()"""
+    },
+    "opens a new session after a timeout": {
+        CANCEL: """try:
+                await asyncio.wait_for(self.client.call(MassCancel(INSTRUMENT)), 0.25)
+            except TimeoutError:
+                self.client = AsyncClient()
+                await self.client.connect()"""
+    },
+    "gives up sooner than a failover ends": {
+        "import AsyncClient,": "import AsyncClient, ClientConfig,",
+        "AsyncClient()": "AsyncClient(ClientConfig(timeout_s=0.25, reconnect_s=0.25))",
     },
     "takes an outcome for a reject": {
         SUBMIT: f"""if isinstance((await self.client.call({ORDER})).typed()[-1], engine.Outcome):

@@ -36,7 +36,7 @@ def venue():
 
 
 @pytest.fixture
-async def client(simulated_venue):
+async def client():
     async with AsyncClient() as connected:
         await connected.call(OAK)
         yield connected
@@ -67,7 +67,8 @@ def test_other_threads_and_later_code_keep_real_time(venue):
     assert venue.run_async(program()) < before <= seen[0] <= time.time()
 
 
-async def test_equal_timers_fire_in_order_and_cancelled_ones_are_freed(simulated_venue):
+@pytest.mark.usefixtures("simulated_venue")
+async def test_equal_timers_fire_in_order_and_cancelled_ones_are_freed():
     loop, fired = asyncio.get_running_loop(), []
     for number in range(50):
         loop.call_later(1, fired.append, number)
@@ -182,6 +183,7 @@ def test_fast_timing_and_a_function_are_refused(venue):
         venue.run_async(asyncio.sleep)
 
 
+@pytest.mark.usefixtures("simulated_venue")
 async def test_a_program_that_polls_makes_progress(client):
     await client.submit(NewOrder(1, 1, Side.BUY, 1, 100))
     while not len(events := client.poll()):
@@ -207,6 +209,7 @@ async def test_a_client_keeps_its_own_timeouts(simulated_venue):
         assert 2 <= monotonic() - start_s <= 5.1
 
 
+@pytest.mark.usefixtures("simulated_venue")
 async def test_a_late_receiver_gets_a_snapshot_and_ends_at_close(client):
     async def kinds():
         return [kind async for updates in feed for kind in updates["kind"].tolist()]
@@ -239,6 +242,8 @@ async def test_a_follower_continues_after_its_position_through_a_failover(client
 
 async def test_queries_subscriptions_and_requests(client, simulated_venue):
     class Echo(Service):
+        topics = ("echo",)
+
         def on_message(self, message):
             if message.topic == "echo":
                 self.reply(message, message.payload)

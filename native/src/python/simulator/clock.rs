@@ -34,7 +34,7 @@ const fn builtin<const INDEX: usize>(owner: &'static str, name: &'static str) ->
     Builtin { owner, name, substitutes: (classic::<INDEX>, fast::<INDEX>), original: OnceLock::new() }
 }
 
-static BUILTINS: [Builtin; 15] = [
+static BUILTINS: [Builtin; 16] = [
     builtin::<0>("time", "time"),
     builtin::<1>("time", "time_ns"),
     builtin::<2>("time", "monotonic"),
@@ -50,6 +50,7 @@ static BUILTINS: [Builtin; 15] = [
     builtin::<12>("datetime:datetime", "utcnow"),
     builtin::<13>("datetime:date", "today"),
     builtin::<14>("posix", "urandom"),
+    builtin::<15>("_thread", "start_new_thread"),
 ];
 
 thread_local! {
