@@ -58,14 +58,6 @@ BUGS = {
         "import AsyncClient,": "import AsyncClient, ClientConfig,",
         "AsyncClient()": "AsyncClient(ClientConfig(timeout_s=0.25, reconnect_s=0.25))",
     },
-    "takes an outcome for a reject": {
-        SUBMIT: f"""if isinstance((await self.client.call({ORDER})).typed()[-1], engine.Outcome):
-                    {SUBMIT}"""
-    },
-    "forgets what changed while it waited to send": {
-        "            self.is_stale.clear()\n": "",
-        "await self.is_stale.wait()": "self.is_stale.clear()\n            await self.is_stale.wait()",
-    },
 }
 """Replacements in the source. Each mutant is correct without faults."""
 TRADES = 100

@@ -1,4 +1,4 @@
-"""`examples/market_maker.py` runs against a node and its market data publisher."""
+"""`examples/market_maker.py` runs unchanged on a live venue, through simulated failovers, and in a backtest."""
 
 import os
 import signal
@@ -10,10 +10,9 @@ import pytest
 
 from seriatim.engine import BustTrade, NewOrder, Side
 from seriatim.marketdata import Receiver
+from tests.examples.market_maker_campaign import BUGS, PROGRAM, failures
 from tests.marketdata.market_help import market
 from tests.waiting import TIMEOUT_S, wait_for
-
-PROGRAM = Path(__file__).parents[2] / "examples" / "market_maker.py"
 
 
 def test_it_has_under_60_lines():
@@ -53,3 +52,17 @@ def test_it_quotes_requotes_and_leaves_no_order(tmp_path: Path, aeron_dir: str):
         finally:
             maker.kill()
             maker.communicate()
+
+
+@pytest.mark.parametrize(
+    "seeds", [3, pytest.param(40, marks=pytest.mark.system), pytest.param(1_000, marks=pytest.mark.soak)]
+)
+def test_it_survives_simulated_faults(seeds: int):
+    assert list(failures(None, seeds)) == []
+
+
+@pytest.mark.system
+@pytest.mark.parametrize("bug", BUGS)
+def test_a_planted_bug_is_found_within_30_seeds_and_only_with_faults(bug: str):
+    seed, _ = next(failures(bug, 30))
+    assert list(failures(bug, seed + 1, faults=())) == []

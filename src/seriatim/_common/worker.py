@@ -46,7 +46,7 @@ class Worker(Generic[T]):
         """
         if self._pid != os.getpid():
             raise UsedAfterFork(f"this {self._what} belongs to process {self._pid}; create a new one after a fork")
-        require_real_time(f"use a {self._what} that is older than the program", "create it inside the coroutine")
+        self._require_real_time()
         async with self._lock:
             if self.is_closed:
                 return None
@@ -58,9 +58,13 @@ class Worker(Generic[T]):
 
     def close(self) -> None:
         """Begin to close, after the current step. A forked child leaves its parent's resources open."""
+        self._require_real_time()
         if self._closing is None and self._pid == os.getpid():
             self._closing = self._executor.submit(self._close)
             self._executor.shutdown(wait=False)
+
+    def _require_real_time(self) -> None:
+        require_real_time(f"use a {self._what} that is older than the program", "create it inside the coroutine")
 
     async def wait_closed(self) -> None:
         """Wait until closing is complete. It continues if this call is cancelled."""
