@@ -6,7 +6,7 @@ use engine::limits::{POSITION_MAX_LOTS, PRICE_MAX_TICKS, RATE_INTERVAL_MAX_NS, S
 const HEADER_BYTES: usize = 8;
 
 /// The widths of the fields of every command, by template.
-const FIELD_WIDTHS: [(u16, &[usize]); 22] = [
+const FIELD_WIDTHS: [(u16, &[usize]); 24] = [
     (10, &[8, 8, 8, 4, 4, 1, 1, 1]),
     (11, &[8]),
     (12, &[8, 8]),
@@ -29,6 +29,8 @@ const FIELD_WIDTHS: [(u16, &[usize]); 22] = [
     (111, &[8, 8, 8, 8, 8, 8, 8, 8, 8, 8, 4, 1, 1, 1, 1, 1]),
     (117, &[4, 4, 8, 8, 8, 1, 8, 1]),
     (118, &[4]),
+    (141, &[8, 8, 4, 1, 1, 1]),
+    (142, &[8, 8]),
 ];
 
 /// Boundary values for 8-byte fields.
