@@ -61,6 +61,7 @@ nav:
       - guides/journal-questions.md
       - guides/moments.md
       - guides/importing.md
+      - guides/backtests.md
       - guides/simulator.md
       - guides/failover-tests.md
       - guides/failover-drill.md
