@@ -7,6 +7,7 @@ import click
 from seriatim._build import PROFILE
 from seriatim.tools.bench import (
     aeron,
+    backtest,
     bus,
     campaign,
     catch_up,
@@ -79,6 +80,7 @@ def warn_of_profile(_result: object, **_options: object) -> None:
 
 for benchmark in (
     aeron,
+    backtest,
     bus,
     campaign,
     catch_up,

@@ -489,6 +489,14 @@ LABELS = {
     "differing_seqs": Label("seqs where they differ", below_table=True),
     "engine_is_the_nodes": Label("engine's outcome hash matches the node's"),
     "volume_agrees": Label("volume matches the fills"),
+    # backtests
+    "backtest_median_s": Label("median run: {}", "s"),
+    "backtest_min_s": Label("fastest run: {}", "s"),
+    "backtest_max_s": Label("slowest run: {}", "s"),
+    "own_time_over": Label("our time over that of the {}"),
+    "quotes_by_cause": Label("quotes: {}"),
+    "own_lots": Label("filled here: {}", "lots"),
+    "peer_lots": Label("filled by the peer: {}", "lots"),
     # the simulator
     "seeds": Label("seeds"),
     "steps": Label("steps"),
