@@ -115,7 +115,8 @@ def test_a_venue_with_every_kind_of_order_and_rule_is_repeated_exactly(tmp_path:
         result, expected = play(node, journal, "--speed", "max"), trades(journal, 1, "order_id")
         assert trades(up_to_date_journal(node), 1, "cl_ord_id") == expected
         assert books(node.journal) == books(journal)
-    assert (result["trades"], result["trades_with_others"], result["rejected"]) == (len(expected), 0, {})
+    matched = sum(taker != 0 for _, _, taker, _ in expected)  # a reported trade has no orders
+    assert (result["trades"], result["trades_with_others"], result["rejected"]) == (matched, 0, {})
     assert len(expected) > 100
 
 
