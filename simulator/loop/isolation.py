@@ -1,6 +1,7 @@
 """Separates a program in virtual time from the real clocks, threads, processes and network."""
 
 import random
+import site
 import sys
 from collections.abc import Generator
 from contextlib import contextmanager
@@ -58,13 +59,15 @@ def _add_audit_hook() -> None:
 
 
 def _audit(event: str, _: tuple[Any, ...]) -> None:
-    if event in REFUSED and VIRTUAL.venue is not None and not _is_importing():
+    if event in REFUSED and VIRTUAL.venue is not None and (REFUSED[event] is VENUE or not _is_importing_library()):
         raise not_simulated(*REFUSED[event])
 
 
-def _is_importing() -> bool:
-    """True while the program imports a library, many of which probe the system."""
+def _is_importing_library() -> bool:
+    """True while the program imports an installed library, many of which probe the system."""
     for frame, _ in walk_stack(sys._getframe()):
-        if (module := frame.f_globals.get("__name__")) in ("importlib._bootstrap", "asyncio.events"):
-            return module != "asyncio.events"
+        if frame.f_globals.get("__name__") == "asyncio.events":
+            break
+        if frame.f_code.co_name == "<module>":
+            return frame.f_code.co_filename.startswith((*site.getsitepackages(), site.getusersitepackages()))
     return False

@@ -36,10 +36,10 @@ def test_the_tutorials_bug_is_found_reproduced_and_fixed(tmp_path: Path):
                 command = OPTIONS.sub(OPTIONS.findall(outputs[-1])[0], command)
             outputs.append(run(command, block.prints[-1]))
         reader.run(page[0])  # the first version of the strategy
-        assert re.search(r"assert \d+ == 30", run(page[-1].text, "1 failed"))
+        assert re.search(r"assert \d+ == 100", run(page[-1].text, "1 failed"))
 
     _, found, repeated, *_ = outputs
-    assert int(re.findall(r"assert (\d+) == 30", found)[0]) > 30
+    assert int(re.findall(r"assert (\d+) == 100", found)[0]) > 100
     timeline = TIMELINE_LINE.findall(repeated.split("seriatim shrunk faults")[0])
     assert "\n".join(timeline) in found
     assert any(" fault " in line for line in timeline)
