@@ -1,7 +1,9 @@
 """The `EVENT` dtype for batches of events, and the conversion of its rows to event objects."""
 
+import struct
 from collections import namedtuple
 from collections.abc import Callable, Iterator
+from functools import cache
 from typing import TYPE_CHECKING, Any, Literal, TypeAlias
 
 import numpy as np
@@ -125,6 +127,8 @@ for each. A reported trade is a fill whose order ids are 0, with its `TradeKind`
 
 EventValues = namedtuple("EventValues", EVENT.names or (), rename=False)  # noqa: PYI024  the names are those of the dtype
 """A row of `EVENT` as a named tuple of integers."""
+_ROW = struct.Struct("".join(EVENT[name].char for name in EventValues._fields))
+_POST_ONLY = int(ExecInst.POST_ONLY)
 
 
 def event_values(rows: NDArray[np.void]) -> Iterator[EventValues]:
@@ -132,9 +136,20 @@ def event_values(rows: NDArray[np.void]) -> Iterator[EventValues]:
     return map(EventValues._make, rows.tolist())
 
 
+def unpack_event(row: bytearray) -> EventValues:
+    """Read the bytes of one row, at a fraction of the cost of an array."""
+    return EventValues._make(_ROW.unpack_from(row))
+
+
+@cache
+def _member(kind: Any, value: int) -> Any:
+    """An enum's member. Calling the enum each time would double the time of a conversion."""
+    return kind(value)
+
+
 def _accepted(r: EventValues) -> Accepted:
     price = None if r.price == NO_PRICE else r.price
-    enums = Side(r.side), OrdType(r.ord_type), TimeInForce(r.time_in_force)
+    enums = _member(Side, r.side), _member(OrdType, r.ord_type), _member(TimeInForce, r.time_in_force)
     return Accepted(r.order_id, r.cl_ord_id, price, r.quantity, r.session, r.instrument, r.account, *enums)
 
 
@@ -142,17 +157,17 @@ def _filled(r: EventValues) -> Filled:
     own = Party(r.order_id, r.cl_ord_id, r.leaves, r.session)
     contra = Party(r.contra_order_id, r.contra_cl_ord_id, r.contra_leaves, r.contra_session)
     visible_contra = contra if contra.order_id else None
-    side, liquidity, trade_id = Side(r.side), Liquidity(r.liquidity), r.orig_cl_ord_id
+    side, liquidity, trade_id = _member(Side, r.side), _member(Liquidity, r.liquidity), r.orig_cl_ord_id
     return Filled(own, visible_contra, r.price, r.quantity, r.instrument, side, liquidity, trade_id)
 
 
 def _reduced(r: EventValues) -> Reduced:
     ids = r.order_id, r.cl_ord_id
-    return Reduced(*ids, r.quantity, r.leaves, r.session, r.instrument, CancelReason(r.reason))
+    return Reduced(*ids, r.quantity, r.leaves, r.session, r.instrument, _member(CancelReason, r.reason))
 
 
 def _cancelled(r: EventValues) -> Cancelled:
-    return Cancelled(r.order_id, r.cl_ord_id, r.quantity, r.session, r.instrument, CancelReason(r.reason))
+    return Cancelled(r.order_id, r.cl_ord_id, r.quantity, r.session, r.instrument, _member(CancelReason, r.reason))
 
 
 def _replaced(r: EventValues) -> Replaced:
@@ -162,7 +177,7 @@ def _replaced(r: EventValues) -> Replaced:
 
 def _accepted_extended(r: EventValues) -> AcceptedExtended:
     price = None if r.price == NO_PRICE else r.price
-    enums = Side(r.side), OrdType(r.ord_type), TimeInForce(r.time_in_force)
+    enums = _member(Side, r.side), _member(OrdType, r.ord_type), _member(TimeInForce, r.time_in_force)
     return AcceptedExtended(
         *(r.order_id, r.cl_ord_id, price, r.quantity, r.session, r.instrument, r.account, *enums),
         stop_price=r.contra_order_id or None,
@@ -170,29 +185,29 @@ def _accepted_extended(r: EventValues) -> AcceptedExtended:
         minimum_quantity=r.contra_cl_ord_id or None,
         expire_time_ns=r.orig_cl_ord_id or None,
         self_trade_group=r.contra_session,
-        post_only=bool(r.template_id & ExecInst.POST_ONLY),
-        self_trade_prevention=SelfTradePrevention(r.reason),
+        post_only=bool(r.template_id & _POST_ONLY),
+        self_trade_prevention=_member(SelfTradePrevention, r.reason),
     )
 
 
 def _busted(r: EventValues) -> TradeBusted:
     own = BustedParty(r.order_id, r.cl_ord_id, r.session)
     contra = BustedParty(r.contra_order_id, r.contra_cl_ord_id, r.contra_session) if r.contra_order_id else None
-    return TradeBusted(r.orig_cl_ord_id, own, contra, r.price, r.quantity, r.instrument, Side(r.side))
+    return TradeBusted(r.orig_cl_ord_id, own, contra, r.price, r.quantity, r.instrument, _member(Side, r.side))
 
 
 _DECODERS: dict[int, Callable[[EventValues], Event]] = {
     EventKind.ACCEPTED: _accepted,
-    EventKind.REJECTED: lambda r: Rejected(r.cl_ord_id, r.session, r.template_id, RejectReason(r.reason)),
+    EventKind.REJECTED: lambda r: Rejected(r.cl_ord_id, r.session, r.template_id, _member(RejectReason, r.reason)),
     EventKind.FILLED: _filled,
     EventKind.REDUCED: _reduced,
     EventKind.CANCELLED: _cancelled,
     EventKind.REPLACED: _replaced,
-    EventKind.MASS_CANCELLED: lambda r: MassCancelled(r.quantity, r.session, MassCancelResponse(r.reason)),
+    EventKind.MASS_CANCELLED: lambda r: MassCancelled(r.quantity, r.session, _member(MassCancelResponse, r.reason)),
     EventKind.ACCEPTED_EXTENDED: _accepted_extended,
     EventKind.TRIGGERED: lambda r: Triggered(r.order_id, r.cl_ord_id, r.session, r.instrument),
     EventKind.REFRESHED: lambda r: Refreshed(r.order_id, r.cl_ord_id, r.quantity, r.leaves, r.session, r.instrument),
-    EventKind.PHASE_CHANGED: lambda r: PhaseChanged(r.instrument, TradingPhase(r.reason), r.session),
+    EventKind.PHASE_CHANGED: lambda r: PhaseChanged(r.instrument, _member(TradingPhase, r.reason), r.session),
     EventKind.UNCROSSED: lambda r: Uncrossed(r.instrument, r.price, r.quantity, r.session),
     EventKind.ADMINISTERED: lambda r: Administered(r.template_id, r.account, r.session),
     EventKind.TRADE_BUSTED: _busted,

@@ -110,6 +110,8 @@ class AsyncReceiver(BaseReceiver, AsyncCloseable):
 
     async def __anext__(self) -> np.ndarray:
         """Wait for updates, or for a change of `is_current`. Raises FeedChanged, UsedAfterFork."""
+        if (line := self._virtual_line) is not None and self._was_current and line.is_drained:
+            await line.readable()
         while not self._worker.is_closed:
             await self._receive()
             updates, is_current = self.books.updates(), self.is_current

@@ -2,12 +2,14 @@
 
 import asyncio
 
+import numpy as np
+
 from seriatim.marketdata import Books, MarketReplica
-from seriatim.marketdata.replica import Packets
 from seriatim.simulator.loop.scheduler import Scheduler
 from seriatim.simulator.receiver import FEED
 
 BLOCKS_PER_READ = 4_096
+BYTE, INT64 = np.dtype(np.uint8), np.dtype(np.int64)
 
 
 class Publisher:
@@ -20,9 +22,13 @@ class Publisher:
 
     def refresh(self) -> None:
         """Queue the packets of the new blocks on every line."""
-        while blocks := self.scheduler.host.blocks(self.blocks, BLOCKS_PER_READ):
+        host, replica = self.scheduler.host, self.replica
+        while self.blocks < host.block_count():
+            blocks = host.blocks(self.blocks, BLOCKS_PER_READ)
             self.blocks += len(blocks)
-            packets = self.replica.apply_with_packets(b"".join(blocks))
+            # This runs for every update of a backtest, and `apply_with_packets` takes several times as long.
+            data, (offsets, lengths) = replica._market.apply(replica._native, b"".join(blocks))
+            packets = np.frombuffer(data, BYTE), np.frombuffer(offsets, INT64), np.frombuffer(lengths, INT64)
             for line in self.lines:
                 line.unread.append(packets)
 
@@ -32,7 +38,9 @@ class Line:
 
     def __init__(self, publisher: Publisher, books: Books) -> None:
         self._publisher, self._books = publisher, books
-        self.unread: list[Packets] = []
+        self.unread: list[tuple[np.ndarray, np.ndarray, np.ndarray]] = []
+        """The arguments of `Books.take`."""
+        self._is_observed = getattr(books.take, "__func__", None) is not Books.take
         self.is_open = False
 
     def open(self) -> None:
@@ -40,7 +48,8 @@ class Line:
         if not self.is_open:
             self._publisher.refresh()
             replica = self._publisher.replica
-            self.unread = [replica.heartbeat(), *map(replica.snapshot, range(replica.listed)), replica.heartbeat()]
+            first = replica.heartbeat(), *map(replica.snapshot, range(replica.listed)), replica.heartbeat()
+            self.unread = [(each.data, each.offsets, each.lengths) for each in first]
             self._publisher.lines.append(self)
             self.is_open = True
 
@@ -49,8 +58,18 @@ class Line:
         self.open()
         self._publisher.refresh()
         for packets in self.unread:
-            self._books.take(packets.data, packets.offsets, packets.lengths)
+            if self._is_observed:
+                self._books.take(*packets)
+            else:
+                self._books._native.take(packets, 0)
         self.unread.clear()
+
+    @property
+    def is_drained(self) -> bool:
+        """True if `receive` would change nothing."""
+        return (
+            self.is_open and not self.unread and self._publisher.blocks == self._publisher.scheduler.host.block_count()
+        )
 
     def readable(self) -> asyncio.Future[None]:
         """Return a future that is done when `receive` is due again."""

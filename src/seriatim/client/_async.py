@@ -29,7 +29,10 @@ from seriatim.client._session_orders import live_orders
 from seriatim.client._waiters import SEND, Lane, Waiters
 from seriatim.config import check_time
 from seriatim.engine import ClientEvent, EventArray
+from seriatim.engine.event_rows import client_event_of, unpack_event
 from seriatim.errors import Disconnected, OutcomeUnknown, SessionEnded
+
+NEXT_EVENT = Lane("events", math.inf)
 
 
 class AsyncClient(BaseClient):
@@ -75,8 +78,10 @@ class AsyncClient(BaseClient):
         while True:
             request = self._session.events(1, math.inf, False)
             try:
-                for event in (await self._events(request, Lane("events", math.inf))).typed():
-                    return event
+                if not self._waiters.completes_at_once(request):
+                    await self._waiters.wait(request, NEXT_EVENT)
+                if row := request.finish():
+                    return client_event_of(unpack_event(row))
             except BaseException as error:
                 request.cancel()
                 is_closed = isinstance(error, Disconnected) and self._session.is_closed
@@ -137,7 +142,8 @@ class AsyncClient(BaseClient):
     ) -> int:
         """See `Client.submit`."""
         request = self._session.command(message, key, key_life_s, next_in, False)
-        await self._waiters.wait(request, SEND)
+        if not self._waiters.completes_at_once(request):
+            await self._waiters.wait(request, SEND)
         return request.number
 
     async def call(

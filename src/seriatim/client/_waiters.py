@@ -87,10 +87,26 @@ class Waiters:
         finally:
             self._leave(request, lane)
             self._leave(request, RESPONSE)
-            # This request, or events that it had reserved, may have blocked another.
-            if self._futures and not self._is_check_scheduled and not loop.is_closed():
-                self._is_check_scheduled = True
-                loop.call_soon(self._check)
+            self._check_soon(loop)
+
+    def completes_at_once(self, request: core.Request) -> bool:
+        """A shortcut before `wait`, for a request that reserves no events. If it returns False, call `wait`."""
+        loop = self.bind_loop()
+        try:
+            if self._immediate_count >= IMMEDIATE_MAX or SEND in self._lanes or not request.step():
+                return False
+        except BaseException:
+            self._check_soon(loop)
+            raise
+        self._immediate_count += 1
+        self._check_soon(loop)
+        return True
+
+    def _check_soon(self, loop: asyncio.AbstractEventLoop) -> None:
+        """A request that has ended, or events that it had reserved, may have blocked another."""
+        if self._futures and not self._is_check_scheduled and not loop.is_closed():
+            self._is_check_scheduled = True
+            loop.call_soon(self._check)
 
     def _join(self, request: core.Request, lane: Lane) -> None:
         self._lanes.setdefault(lane, OrderedDict())[request] = None
