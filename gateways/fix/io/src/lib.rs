@@ -4,6 +4,7 @@
 //! they delegate authentication and recorder queries to the [`conductor`], a Python thread.
 
 pub mod conductor;
+pub mod environment;
 mod logon;
 mod lookups;
 pub mod market_agent;
@@ -11,6 +12,7 @@ mod market_connection;
 mod message_log;
 pub mod order_agent;
 mod order_connection;
+pub mod order_entry;
 mod renumbering;
 pub mod timing;
-mod venue;
+pub mod venue;

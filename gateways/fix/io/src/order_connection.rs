@@ -1,6 +1,7 @@
 //! The connection of an order entry client, from its `Logon` until it closes.
 
-use crate::conductor::{Admission, ClientId, ConductorProxy, ConductorRequest, QueryResult, STOPPING};
+use crate::conductor::{Admission, ClientId, ConductorRequest, QueryResult, STOPPING};
+use crate::environment::{ClientStream, Environment};
 use crate::logon::{ClientLogon, parse_logon};
 use crate::lookups::InstrumentLookups;
 use crate::message_log::MessageLog;
@@ -15,14 +16,10 @@ use fix::trading::execution::Version;
 use fix::trading::instruments::Instruments;
 use fix::wire::frames::{ScanResult, find};
 use fix::wire::write::CompIds;
-use gateways_io::acceptor::AcceptedConnection;
-use gateways_io::connection::Connection;
 use messages::refusal_reason::RefusalReason;
 use sequencer::client::Logon;
 use sequencer::client::missed::Missed;
 use sequencer::replica::generation::FIRST_GENERATION;
-use sequencer_io::clock::Clock;
-use sequencer_io::secret::secret;
 use std::collections::HashMap;
 use std::net::SocketAddr;
 use std::rc::Rc;
@@ -39,12 +36,12 @@ const EVENTS_PER_BATCH: usize = 4_096;
 const RESTORED: &str = "the venue was restored from a backup";
 
 /// State shared by all order entry connections.
-pub struct SharedState {
+pub struct SharedState<E: Environment> {
     pub instruments: Instruments,
     /// Clients that need the instruments looked up.
     pub lookups: InstrumentLookups,
-    pub requests: ConductorProxy,
-    pub venue: VenueLink,
+    pub environment: E,
+    pub venue: VenueLink<E::Transport>,
     /// The state of disconnected clients, by session.
     pub saved_states: HashMap<u32, SessionState>,
     /// The generation of the log, as of the last logon of any session. `instruments` and `saved_states` belong to it.
@@ -56,13 +53,17 @@ pub struct SharedState {
     pub dictionaries: Vec<Rc<Dictionary>>,
     /// The port for market data, or 0 if there is none.
     pub market_port: u16,
-    pub clock: Clock,
     pub stages: StageLatencies,
 }
 
-impl SharedState {
+impl<E: Environment> SharedState<E> {
     pub fn send(&self, request: ConductorRequest) {
-        self.requests.send(request);
+        self.environment.send(request);
+    }
+
+    #[inline]
+    pub fn link_ns(&self, now_ns: i64) -> i64 {
+        self.environment.link_ns(now_ns)
     }
 
     fn is_logged_on(&self, slot: Slot) -> bool {
@@ -95,8 +96,8 @@ enum Phase {
     New,
     /// The conductor is authenticating the `Logon`.
     Authenticating { comp_ids: CompIds, version: Version },
-    /// The link is logging the session on. While the session is in use, the logon is retried at `retry_ns` until
-    /// `wait_ns` has elapsed.
+    /// The link is logging the session on. While the session is in use, the logon is retried at `retry_ns` on the
+    /// link's clock, until `wait_ns` has elapsed.
     LoggingOn { slot: Slot, profile: Profile, wait_ns: i64, retry_ns: Option<i64> },
     /// The session is open.
     Active(Box<ActiveSession>),
@@ -113,9 +114,9 @@ struct ActiveSession {
     is_announced: bool,
 }
 
-pub struct OrderConnection {
+pub struct OrderConnection<E: Environment> {
     pub id: ClientId,
-    pub transport: Connection,
+    pub transport: E::Stream,
     pub address: SocketAddr,
     /// True while the client is queued for service.
     pub is_scheduled: bool,
@@ -125,18 +126,9 @@ pub struct OrderConnection {
     close_reason: Option<Box<str>>,
 }
 
-impl OrderConnection {
-    pub fn new(peer: AcceptedConnection, now_ns: i64) -> Self {
-        let AcceptedConnection { id, connection, address } = peer;
-        Self {
-            id,
-            transport: connection,
-            address,
-            is_scheduled: false,
-            phase: Phase::New,
-            progress_ns: now_ns,
-            close_reason: None,
-        }
+impl<E: Environment> OrderConnection<E> {
+    pub fn new(id: ClientId, transport: E::Stream, address: SocketAddr, now_ns: i64) -> Self {
+        Self { id, transport, address, is_scheduled: false, phase: Phase::New, progress_ns: now_ns, close_reason: None }
     }
 
     /// Returns the reason, once the connection is to be closed.
@@ -163,7 +155,7 @@ impl OrderConnection {
     }
 
     /// Delivers the result of a recorder query about the client's own session, or about a source of its drop copies.
-    pub fn deliver(&mut self, session: u32, result: QueryResult, shared: &SharedState, now_ns: i64) {
+    pub fn deliver(&mut self, session: u32, result: QueryResult, shared: &SharedState<E>, now_ns: i64) {
         let Phase::Active(active) = &mut self.phase else { return };
         let (is_source, client, mut outcome) = (session != active.id, &mut active.client, Ok(()));
         match (result, client.copier().filter(|_| is_source)) {
@@ -181,7 +173,7 @@ impl OrderConnection {
     }
 
     /// Does the connection's pending work. Returns true if more work may be ready.
-    pub fn serve(&mut self, shared: &mut SharedState, now_ns: i64) -> bool {
+    pub fn serve(&mut self, shared: &mut SharedState<E>, now_ns: i64) -> bool {
         let has_read = self.transport.read(&mut shared.buffer);
         if self.close_reason.is_some() {
             return false;
@@ -225,7 +217,7 @@ impl OrderConnection {
     }
 
     /// Runs the timers.
-    pub fn tick(&mut self, shared: &mut SharedState, now_ns: i64) {
+    pub fn tick(&mut self, shared: &mut SharedState<E>, now_ns: i64) {
         let is_timed_out = now_ns - self.progress_ns >= TIMEOUT_NS;
         match &mut self.phase {
             Phase::Active(active) => {
@@ -242,7 +234,7 @@ impl OrderConnection {
     }
 
     /// Logs the client out for shutdown, or closes a connection that is not logged on.
-    pub fn stop(&mut self, shared: &SharedState, now_ns: i64) {
+    pub fn stop(&mut self, shared: &SharedState<E>, now_ns: i64) {
         match self.client().filter(|client| shared.venue.is_usable() && !client.is_new()) {
             Some(client) => client.log_out(STOPPING, &shared.instruments, now_ns),
             None => self.close_with("the gateway is stopping"),
@@ -250,7 +242,7 @@ impl OrderConnection {
     }
 
     /// Requests authentication once the `Logon` is complete.
-    fn request_admission(&mut self, shared: &SharedState) {
+    fn request_admission(&mut self, shared: &SharedState<E>) {
         match parse_logon(self.transport.input()) {
             Ok(None) => {}
             Err(reason) => self.close_with(reason),
@@ -264,7 +256,7 @@ impl OrderConnection {
     /// Starts the venue logon for an authenticated client. Returns its session's slot.
     pub fn log_on(
         &mut self,
-        shared: &mut SharedState,
+        shared: &mut SharedState<E>,
         admission: &Admission,
         claim: Claim,
         now_ns: i64,
@@ -274,23 +266,25 @@ impl OrderConnection {
         let slot = shared.venue.link.add_session_without_catch_up(claim);
         shared.venue.link.set_credentials(slot, admission.credential.as_slice());
         self.phase = Phase::LoggingOn { slot, profile, wait_ns: admission.takeover_wait_ns, retry_ns: None };
-        if let Err(error) = shared.venue.link.log_on(slot, now_ns) {
+        let link_ns = shared.link_ns(now_ns);
+        if let Err(error) = shared.venue.link.log_on(slot, link_ns) {
             self.close_with(describe(error));
         }
         Some(slot)
     }
 
     /// Returns true if the venue has opened the session. `Err` holds the close reason.
-    fn complete_logon(&mut self, shared: &mut SharedState, now_ns: i64) -> Result<bool, Box<str>> {
+    fn complete_logon(&mut self, shared: &mut SharedState<E>, now_ns: i64) -> Result<bool, Box<str>> {
         let Phase::LoggingOn { slot, ref profile, wait_ns, ref mut retry_ns } = self.phase else { return Ok(false) };
-        if self.transport.close_reason().is_none() && retry_ns.take_if(|retry_ns| now_ns >= *retry_ns).is_some() {
-            shared.venue.link.log_on(slot, now_ns).map_err(describe)?;
+        let link_ns = shared.link_ns(now_ns);
+        if self.transport.close_reason().is_none() && retry_ns.take_if(|retry_ns| link_ns >= *retry_ns).is_some() {
+            shared.venue.link.log_on(slot, link_ns).map_err(describe)?;
         }
         // Check only failed sessions: `check_session` would time out a logon that is waiting for the venue.
         if shared.venue.link.session(slot).has_failed() {
-            match shared.venue.link.check_session(slot, now_ns) {
+            match shared.venue.link.check_session(slot, link_ns) {
                 Err(Error::LogonRefused(RefusalReason::SessionInUse)) if now_ns - self.progress_ns < wait_ns => {
-                    *retry_ns = Some(now_ns + TAKEOVER_RETRY_NS);
+                    *retry_ns = Some(link_ns + TAKEOVER_RETRY_NS);
                 }
                 result => result.map_err(describe)?,
             }
@@ -307,7 +301,8 @@ impl OrderConnection {
             is_stale: logon.numbers.is_stale,
             epoch: logon.log_epoch,
         };
-        let mut client = Client::new(profile, node_logon, state.unwrap_or_else(|| SessionState::new(secret())), now_ns);
+        let state = state.unwrap_or_else(|| SessionState::new(shared.environment.secret()));
+        let mut client = Client::new(profile, node_logon, state, now_ns);
         client.record_logon_wait(self.progress_ns, now_ns);
         client.set_logic_version(logon.logic_version);
         let (id, generation, in_flight) = (logon.session, shared.generation, InFlight::default());
@@ -318,7 +313,7 @@ impl OrderConnection {
     }
 
     /// Ends the session's logon, and saves the state for the client's next connection.
-    pub fn close(mut self, shared: &mut SharedState) {
+    pub fn close(mut self, shared: &mut SharedState<E>) {
         let reason = self.client().and_then(|client| client.logout_reason().map(Box::from));
         let unauthenticated = matches!(self.phase, Phase::New).then_some(self.address);
         if let Some(slot) = self.slot() {
@@ -347,8 +342,8 @@ impl ActiveSession {
     fn serve(
         &mut self,
         id: ClientId,
-        connection: &mut Connection,
-        shared: &mut SharedState,
+        connection: &mut impl ClientStream,
+        shared: &mut SharedState<impl Environment>,
         now_ns: i64,
     ) -> Result<ServeResult, Box<str>> {
         let consumed = self.client.receive(connection.input(), &shared.instruments, now_ns);
@@ -372,7 +367,7 @@ impl ActiveSession {
         let written = if is_disconnected { self.client.output().len() } else { connection.write(self.client.output()) };
         self.client.on_written(written);
         if self.in_flight.has_acked() && self.client.is_caught_up() && self.client.output().is_empty() {
-            self.in_flight.report(shared.clock.now_ns(), &mut shared.stages);
+            self.in_flight.report(shared.environment.now_ns(), &mut shared.stages);
         }
         while let Some((session, query)) = self.take_query() {
             match query {
@@ -400,9 +395,14 @@ impl ActiveSession {
 
     /// Reads the session's events and sends the client's commands. Returns true if some must wait for the next duty
     /// cycle.
-    fn exchange_with_venue(&mut self, shared: &mut SharedState, now_ns: i64) -> Result<bool, Box<str>> {
+    fn exchange_with_venue(
+        &mut self,
+        shared: &mut SharedState<impl Environment>,
+        now_ns: i64,
+    ) -> Result<bool, Box<str>> {
         if !shared.venue.link.session(self.slot).is_logged_on() {
-            shared.venue.link.check_session(self.slot, now_ns).map_err(|error| match error {
+            let link_ns = shared.link_ns(now_ns);
+            shared.venue.link.check_session(self.slot, link_ns).map_err(|error| match error {
                 Error::TakenOver(_) => describe(Error::LogonRefused(RefusalReason::StaleEpoch)),
                 error => describe(error),
             })?;
@@ -420,13 +420,14 @@ impl ActiveSession {
     }
 
     /// Passes the session's events to the client. Returns true if more may be waiting.
-    fn read_events(&mut self, shared: &mut SharedState, now_ns: i64) -> Result<bool, Error> {
+    fn read_events(&mut self, shared: &mut SharedState<impl Environment>, now_ns: i64) -> Result<bool, Error> {
+        let link_ns = shared.link_ns(now_ns);
         let (link, mut total) = (&mut shared.venue.link, 0);
         while self.client.is_caught_up() && total < EVENTS_PER_CYCLE && link.session(self.slot).is_readable() {
             let total_before = total;
             while total - total_before < EVENTS_PER_BATCH
                 && link.session(self.slot).is_readable()
-                && let count @ 1.. = link.poll(self.slot, SHARED_QUEUE_CAPACITY, now_ns)?
+                && let count @ 1.. = link.poll(self.slot, SHARED_QUEUE_CAPACITY, link_ns)?
             {
                 link.take(self.slot, count, |event, _| self.client.on_event(event));
                 total += count;
@@ -434,17 +435,21 @@ impl ActiveSession {
             if total == total_before {
                 break;
             }
-            self.in_flight.on_ack(link.session(self.slot).acked_through()?, shared.clock.now_ns(), &mut shared.stages);
+            self.in_flight.on_ack(
+                link.session(self.slot).acked_through()?,
+                shared.environment.now_ns(),
+                &mut shared.stages,
+            );
             self.client.poll(&shared.instruments, now_ns);
         }
-        link.check_session(self.slot, now_ns).map(|()| total >= EVENTS_PER_CYCLE)
+        link.check_session(self.slot, link_ns).map(|()| total >= EVENTS_PER_CYCLE)
     }
 
     /// Sends the client's queued commands. Returns true if the session's window or its share of the link is full.
-    fn send_commands(&mut self, shared: &mut SharedState) -> Result<bool, Error> {
+    fn send_commands(&mut self, shared: &mut SharedState<impl Environment>) -> Result<bool, Error> {
         let mut sent_ns = None;
         while let Some(command) = self.client.command() {
-            let sent_ns = *sent_ns.get_or_insert_with(|| shared.clock.now_ns());
+            let sent_ns = *sent_ns.get_or_insert_with(|| shared.environment.now_ns());
             let Some(number) = shared.venue.link.push_body(self.slot, command)? else { return Ok(true) };
             if let Some(received_ns) = self.client.command_received_ns() {
                 self.in_flight.send(number, received_ns, sent_ns);

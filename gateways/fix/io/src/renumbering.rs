@@ -2,6 +2,7 @@
 //! gateway can serve the session meanwhile.
 
 use crate::conductor::ConductorRequest;
+use crate::environment::Environment;
 use crate::order_connection::{SharedState, TAKEOVER_RETRY_NS, describe};
 use client::config::{Claim, SHARED_QUEUE_CAPACITY};
 use client::error::Error;
@@ -30,14 +31,14 @@ pub struct RenumberingTask {
 }
 
 impl RenumberingTask {
-    pub fn new(claim: Claim, numbers: Renumbering, shared: &mut SharedState, now_ns: i64) -> Self {
+    pub fn new(claim: Claim, numbers: Renumbering, shared: &mut SharedState<impl Environment>, now_ns: i64) -> Self {
         let slot = shared.venue.link.add_session_without_catch_up(claim);
         let phase = Phase::LoggingOn { retry_ns: Some(now_ns), was_in_use: false };
         Self { numbers, slot, phase, deadline_ns: now_ns + TIMEOUT_NS }
     }
 
     /// Advances the task. Returns true once it has ended, and has reported its result to the conductor.
-    pub fn poll(&mut self, shared: &mut SharedState, now_ns: i64) -> bool {
+    pub fn poll(&mut self, shared: &mut SharedState<impl Environment>, now_ns: i64) -> bool {
         let error = match self.advance(shared, now_ns) {
             Ok(false) if now_ns < self.deadline_ns => return false,
             Ok(false) => Some(Box::from(match self.phase {
@@ -53,7 +54,7 @@ impl RenumberingTask {
     }
 
     /// Returns true once the change is in the log.
-    fn advance(&mut self, shared: &mut SharedState, now_ns: i64) -> Result<bool, Box<str>> {
+    fn advance(&mut self, shared: &mut SharedState<impl Environment>, now_ns: i64) -> Result<bool, Box<str>> {
         let (slot, logon) = (self.slot, shared.take_logon(self.slot)?);
         let link = &mut shared.venue.link;
         match &mut self.phase {

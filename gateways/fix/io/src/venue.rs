@@ -1,17 +1,18 @@
 //! The link to the venue. The crate `client` keeps it connected; this module reports its state to the conductor.
 
-use crate::conductor::{ConductorProxy, ConductorRequest};
+use crate::conductor::ConductorRequest;
+use crate::environment::Environment;
 use client::config::{Config, SECOND_NS};
 use client::link::{Link, QUIET_INTERVAL_NS};
-use client_io::transport::{AeronTransport, Channels};
+use client::transport::Transport;
 
 /// Interval between reports to the conductor while there is no connection.
 const REPORT_INTERVAL_NS: i64 = SECOND_NS;
 
-/// The order entry loop's link, which no other thread uses.
-pub struct VenueLink {
+/// The order entry loop's link, which no other thread uses. All times are on the link's clock.
+pub struct VenueLink<T: Transport> {
     /// The state machine.
-    pub link: Link<AeronTransport>,
+    pub link: Link<T>,
     /// The number of the connection last reported to the conductor.
     reported: Option<u64>,
     /// The number of the last connection for which the conductor has supplied the instruments.
@@ -22,13 +23,12 @@ pub struct VenueLink {
     next_report_ns: i64,
 }
 
-impl VenueLink {
+impl<T: Transport> VenueLink<T> {
     /// Begins to connect.
-    pub fn open(config: Config, channels: &Channels, now_ns: i64) -> Self {
+    pub fn open(config: Config, transport: T, now_ns: i64) -> Self {
         // The link never gives up reconnecting, because FIX clients have their own timeouts.
         let config = Config { is_shared: true, has_fallback: false, reconnect_ns: i64::MAX, ..config };
-        let mut link = Link::new(config, AeronTransport::new(channels.aeron_dir.clone()));
-        link.transport.set_channels(channels);
+        let mut link = Link::new(config, transport);
         link.open(now_ns);
         Self {
             link,
@@ -38,12 +38,6 @@ impl VenueLink {
             next_work_ns: now_ns,
             next_report_ns: now_ns + REPORT_INTERVAL_NS,
         }
-    }
-
-    /// Adopts new channels, and the members and the key in `config`.
-    pub fn set_channels(&mut self, channels: &Channels, config: Config) {
-        self.link.transport.set_channels(channels);
-        self.link.reconfigure(config);
     }
 
     /// Returns true if clients may be served over the current connection.
@@ -64,31 +58,28 @@ impl VenueLink {
 
     /// Reads from the venue, and does the link's periodic work if it is due. Returns true if a session is ready.
     #[inline]
-    pub fn poll(&mut self, requests: &ConductorProxy, now_ns: i64) -> bool {
+    pub fn poll(&mut self, environment: &impl Environment, now_ns: i64) -> bool {
         if now_ns >= self.next_work_ns {
             self.next_work_ns = now_ns + self.link.do_work(now_ns);
         }
         let is_ready = self.link.poll_ready(now_ns) == Ok(true);
         if std::mem::replace(&mut self.address_changes, self.link.address_changes) != self.address_changes {
-            requests.send(ConductorRequest::VenueAddresses(Box::new(self.link.addresses())));
+            environment.send(ConductorRequest::VenueAddresses(Box::new(self.link.addresses())));
         }
         if self.reported.is_none() || self.reported != self.connection() {
-            self.report(requests, now_ns);
+            self.report(environment, now_ns);
         }
         is_ready
     }
 
-    /// Has the next sender make the transport's descriptor readable. Poll once more afterwards.
-    pub fn announce_wait(&mut self, now_ns: i64) {
-        self.link.transport.clear();
-        self.link.transport.announce();
+    /// Reads what has arrived before a wait was announced. Poll once more afterwards.
+    pub fn before_park(&mut self, now_ns: i64) {
         self.next_work_ns = self.next_work_ns.min(now_ns.saturating_add(self.link.before_park(now_ns)));
     }
 
     /// Returns the longest wait after that poll.
-    pub fn wait_limit_ns(&mut self, now_ns: i64) -> i64 {
-        let work_ns = if self.link.is_quiet(now_ns) { QUIET_INTERVAL_NS } else { self.next_work_ns - now_ns };
-        work_ns.min(self.link.transport.park_limit().as_nanos().try_into().unwrap_or(i64::MAX))
+    pub fn wait_limit_ns(&self, now_ns: i64) -> i64 {
+        if self.link.is_quiet(now_ns) { QUIET_INTERVAL_NS } else { self.next_work_ns - now_ns }
     }
 
     #[inline]
@@ -97,17 +88,17 @@ impl VenueLink {
     }
 
     #[cold]
-    fn report(&mut self, requests: &ConductorProxy, now_ns: i64) {
+    fn report(&mut self, environment: &impl Environment, now_ns: i64) {
         let current = self.connection();
         if std::mem::replace(&mut self.reported, current).is_some() {
             self.next_report_ns = now_ns + REPORT_INTERVAL_NS;
-            requests.send(ConductorRequest::VenueLost);
+            environment.send(ConductorRequest::VenueLost);
         }
         if let Some(connection) = current {
-            requests.send(ConductorRequest::VenueConnected { connection });
+            environment.send(ConductorRequest::VenueConnected { connection });
         } else if now_ns >= self.next_report_ns {
             self.next_report_ns = now_ns + REPORT_INTERVAL_NS;
-            requests.send(ConductorRequest::VenueUnreachable(self.link.connect_error(REPORT_INTERVAL_NS)));
+            environment.send(ConductorRequest::VenueUnreachable(self.link.connect_error(REPORT_INTERVAL_NS)));
         }
     }
 }
