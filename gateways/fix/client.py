@@ -129,7 +129,7 @@ class FixClient:
         unread: list[Message] = []
         if self._socket is None:
             return unread
-        deadline = time.monotonic() + timeout_s
+        deadline = self._monotonic() + timeout_s
         try:
             self._send(LOGOUT, [])
             while message := self._next_message(deadline):
@@ -158,7 +158,7 @@ class FixClient:
 
         Raises NoAnswer on a timeout, and Disconnected if the counterparty logs out or the connection is lost.
         """
-        deadline = time.monotonic() + max(timeout_s, WAIT_MIN_S)
+        deadline = self._monotonic() + max(timeout_s, WAIT_MIN_S)
         while message := self._next_message(deadline):
             if self._process(message):
                 return message
@@ -166,10 +166,20 @@ class FixClient:
         missing = f", although a resend from {self.next_in} was requested" if has_gap else ""
         raise NoAnswer(f"{self}: no message arrived within {timeout_s:g} s{missing}")
 
+    def _monotonic(self) -> float:
+        """The simulator overrides this method and the next two."""
+        return time.monotonic()
+
+    def _now(self) -> str:
+        return now()
+
+    def _open_socket(self) -> socket.socket:
+        return socket.create_connection(self._address, self._timeout_s)
+
     def _connect(self) -> None:
         context = ssl.create_default_context() if self._tls is True else self._tls
         try:
-            plain = socket.create_connection(self._address, self._timeout_s)
+            plain = self._open_socket()
             self._socket = plain
             plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             if context:
@@ -177,10 +187,10 @@ class FixClient:
         except OSError as error:
             self._close()
             raise Disconnected(f"{self}: cannot connect ({error}). Check that the gateway is running there") from error
-        self._received_at = time.monotonic()
+        self._received_at = self._monotonic()
 
     def _await_logon_response(self) -> Message:
-        text, deadline = "", time.monotonic() + self._timeout_s
+        text, deadline = "", self._monotonic() + self._timeout_s
         try:
             while message := self._next_message(deadline):
                 if message.kind == LOGON:
@@ -248,20 +258,20 @@ class FixClient:
 
     def _gap_fill(self, first: int, end: int) -> None:
         if first < end:
-            self._write(SEQUENCE_RESET, first, [(43, "Y"), (122, now()), (123, "Y"), (36, str(end))])
+            self._write(SEQUENCE_RESET, first, [(43, "Y"), (122, self._now()), (123, "Y"), (36, str(end))])
 
     def _send(self, kind: str, fields: list[tuple[int, str]]) -> int:
         if self._socket is None:
             raise Disconnected(f"{self}: not logged on; log on first")
         number, self.next_out = self.next_out, self.next_out + 1
         if kind not in SESSION_KINDS:
-            self._sent[number] = now(), kind, fields
+            self._sent[number] = self._now(), kind, fields
         self._write(kind, number, fields)
         return number
 
     def _write(self, kind: str, number: int, fields: list[tuple[int, str]]) -> None:
         fields = [*self._header, *fields]
-        header = [(35, kind), *self._comp_ids, (34, str(number)), (52, now())]
+        header = [(35, kind), *self._comp_ids, (34, str(number)), (52, self._now())]
         header += [field for field in fields if field[0] in HEADER_TAGS]
         message = encode(self._begin_string, [*header, *(field for field in fields if field[0] not in HEADER_TAGS)])
         if self._watch and (parsed := pop_message(bytearray(message))):
@@ -272,12 +282,12 @@ class FixClient:
             self._socket.sendall(message)
         except OSError as error:
             self._fail(f"the connection was lost ({error})")
-        self._sent_at = time.monotonic()
+        self._sent_at = self._monotonic()
 
     def _next_message(self, deadline: float) -> Message | None:
         """Return the next message in arrival order, or None at the deadline."""
         while True:
-            current_time = time.monotonic()
+            current_time = self._monotonic()
             if self._heartbeat_s and current_time - self._sent_at >= self._heartbeat_s:
                 self._send(HEARTBEAT, [])
             if message := pop_message(self._stream):
@@ -297,18 +307,18 @@ class FixClient:
             received = self._socket.recv(RECEIVE_BYTES)
         except TimeoutError:
             since = self._test_request_sent_at or self._received_at
-            if not self._heartbeat_s or time.monotonic() - since < SILENT_INTERVALS * self._heartbeat_s:
+            if not self._heartbeat_s or self._monotonic() - since < SILENT_INTERVALS * self._heartbeat_s:
                 return
             if self._test_request_sent_at:
                 self._fail("heartbeat timeout: no response to a TestRequest")
-            self._test_request_sent_at = time.monotonic()
+            self._test_request_sent_at = self._monotonic()
             self._send(TEST_REQUEST, [(112, "are you there?")])
             return
         except OSError as error:
             self._fail(f"the connection was lost ({error})")
         if not received:
             self._fail("the counterparty has closed the connection")
-        self._received_at, self._test_request_sent_at = time.monotonic(), 0.0
+        self._received_at, self._test_request_sent_at = self._monotonic(), 0.0
         self._stream += received
 
     def _fail(self, reason: str) -> NoReturn:

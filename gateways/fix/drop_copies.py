@@ -27,13 +27,13 @@ class Source(NamedTuple):
 
 
 def sources_of(
-    comp_id: str, sessions: Iterable[GatewaySession], config: FixConfig, owners: SessionOwners
+    comp_id: str, sessions: Iterable[GatewaySession], config: FixConfig, is_authentic: Callable[[GatewaySession, str], bool]
 ) -> Iterator[Source]:
     """Yield the sources of a drop copy client, including the sessions of removed clients and of former users."""
     watched = {source for party in config.counterparties if party.comp_id == comp_id for source in party.drop_copy_of}
     for session in sessions:
         logon = parse_session_name(session.name, config.comp_id)
-        if logon is not None and logon.comp_id in watched and owners.is_authentic(session, logon.comp_id):
+        if logon is not None and logon.comp_id in watched and is_authentic(session, logon.comp_id):
             ids = ((tag, logon.fields.get(sender_tag)) for tag, sender_tag in ON_BEHALF_OF.items())
             route = [(tag, value.encode("latin-1", "replace")) for tag, value in ids if value]
             yield Source(session.session, session.name, logon.version, route, session.last_event)
@@ -101,7 +101,7 @@ class DropCopies:
     def _deliver(self, sessions: list[GatewaySession], config: FixConfig) -> None:
         self._delivered = sessions, config
         for client, comp_id in self._comp_ids.items():
-            sources = list(sources_of(comp_id, sessions, config, self._owners))
+            sources = list(sources_of(comp_id, sessions, config, self._owners.is_authentic))
             self._gateway.deliver_sources(client, sources, sessions[-1].session)
 
     def close(self) -> None:

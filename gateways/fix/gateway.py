@@ -38,6 +38,7 @@ from seriatim.gateways.fix.admission import Admit, AdmittedClient, Logon, NotAdm
 from seriatim.gateways.fix.cluster_clients import credential_of, listed_clients, with_cluster_clients
 from seriatim.gateways.fix.drop_copies import DropCopies
 from seriatim.gateways.fix.instrument_lookup import NO_INSTRUMENTS, InstrumentLookup
+from seriatim.gateways.fix.logon_queue import OUTAGE, LogonQueue
 from seriatim.gateways.fix.message_file import MessageFile
 from seriatim.gateways.fix.metrics import GatewayMetrics
 from seriatim.gateways.fix.native_gateway import Admission, create_gateway, read_dictionaries
@@ -61,13 +62,6 @@ BUSY_TIMEOUT_S = 0.001
 """Poll timeout while a recorder query is about to start."""
 LOGON_STATUS_DELAY_S = 0.1
 """Delay before a logon appears in `gateway status`, so that a burst of logons needs only one write."""
-RECONNECT_WAIT_S = 2.0
-"""Time that a logon waits for the same client's previous connection to be detected as closed."""
-TAKEOVER_WAIT_NS = 8_000_000_000
-"""Time that a logon waits for the venue to notice that the session's previous gateway is dead, which takes five to six
-seconds. FIX engines give up on a logon after ten seconds.
-"""
-OUTAGE = "the venue has been unreachable for outage-timeout-s; the client should try another gateway"
 VENUE_REFUSES = "the venue refused the session: "
 LOGON_REFUSED = "the logon was refused: "
 MARKET_RESTART_DELAY_S = 1.0
@@ -103,15 +97,10 @@ class FixGateway:
         self._subscribers: set[int] = set()
         self._recorder_pool = RecorderConnectionPool()
         self._owners = SessionOwners(config, self._query_sessions, has_custom_admit=admit is not None)
-        self._pending_logons: dict[int, tuple[float, Logon]] = {}
-        """The logons that are not admitted yet, each with the time at which its wait began."""
+        self._logons = LogonQueue(time.monotonic())
         self.has_started = False
         """True once it has reached the venue."""
         self._set_addresses(addresses_of(config.venue))
-        self._lost_at: float | None = time.monotonic()
-        """Start of the current outage; None while the gateway is connected."""
-        self._is_refusing = False
-        """True once the current outage has timed out."""
         self._next_status_at = 0.0
         self._stack = ExitStack()
 
@@ -319,13 +308,11 @@ class FixGateway:
     def _wait(self, stop_descriptors: list[int]) -> Request | None:
         """Wait for a request, for the stop condition, or until other work is due."""
         is_querying = self._queries.waiting_clients or self._lookup.is_pending or self._drop_copies.is_pending
-        is_retrying = self._pending_logons or self._lookup.is_retrying or self._owners.is_pending
+        is_retrying = self._logons.pending or self._lookup.is_retrying or self._owners.is_pending
         due_at = min(self._next_status_at, self._drop_copies.next_query_at, *self._revoked.values())
-        if self._lost_at is not None and not self._is_refusing:
-            due_at = min(due_at, self._lost_at + self._outage_timeout_s)
-        timeout_s = due_at - time.monotonic()
+        timeout_s = min(due_at, self._logons.outage_deadline) - time.monotonic()
         with self._recorder_pool.watching() as queries:
-            if not queries and (is_querying or (self._pending_logons and self._owners.is_pending)):
+            if not queries and (is_querying or (self._logons.pending and self._owners.is_pending)):
                 timeout_s = BUSY_TIMEOUT_S
             elif is_retrying or not stop_descriptors:
                 timeout_s = min(timeout_s, POLL_INTERVAL_S)
@@ -348,7 +335,7 @@ class FixGateway:
     def _handle(self, request: Request) -> None:
         match request:
             case Request.Admit(client, logon, address):
-                self._pending_logons[client] = time.monotonic(), Logon.read(logon, address)
+                self._logons.pending[client] = time.monotonic(), Logon.read(logon, address)
             case Request.AdmitSubscriber(client, logon, address):
                 self._admit_subscriber(client, Logon.read(logon, address, wants_market_data=True))
             case Request.Events() | Request.Checkpoint():
@@ -373,7 +360,7 @@ class FixGateway:
             case Request.Renumbered(error):
                 self.operations.on_renumbered(error)
             case Request.VenueLost():
-                self._lost_at = time.monotonic()
+                self._logons.on_venue_lost(time.monotonic())
                 if self._addresses.is_cluster:
                     self._lookup.suspend()
                 log.warning("venue connection lost; clients stay logged on while reconnecting")
@@ -388,7 +375,7 @@ class FixGateway:
         # Until the native link has a list, queries ask for it themselves, because they may block this thread.
         self._shared = None if addresses.is_pending else SharedAddresses(self._venue, lambda: addresses)
         self._addresses = addresses
-        self._outage_timeout_s = outage_timeout(self.config.outage_timeout_s, self._venue) or math.inf
+        self._logons.outage_timeout_s = outage_timeout(self.config.outage_timeout_s, self._venue) or math.inf
 
     def _follow_cluster_file(self) -> None:
         if (venue := self._venue.current()) is not self._venue:
@@ -404,51 +391,33 @@ class FixGateway:
             self._sync_clients()
         self._gateway.serve(connection)
         self._lookup.resume()
-        self._lost_at, self._is_refusing = None, False
-        self._pending_logons = {
-            client: (time.monotonic(), logon) for client, (_, logon) in self._pending_logons.items()
-        }
+        self._logons.on_venue_connected(time.monotonic())
         event = "venue connection restored" if self.has_started else "gateway started"
         log.info(event, ports=self.ports, market_ports=self.market_ports, venue=channel)
         self._status.venue, self.has_started = CONNECTED, True
         self._status.write()
 
     def _check_outage(self) -> None:
-        """Close the order entry connections once an outage has timed out. Otherwise keep-alives would stop clients
-        from failing over, although another gateway may reach the venue.
-        """
-        if self._lost_at is None or self._is_refusing or time.monotonic() - self._lost_at < self._outage_timeout_s:
+        if not self._logons.times_out(time.monotonic()):
             return
-        self._is_refusing = True
         log.warning("the outage has timed out; clients are refused until the venue is back")
         for client in self._clients.keys() - self._subscribers:
             self._gateway.refuse(client, OUTAGE)
 
     def _admit_pending(self) -> None:
-        """Admit the pending logons whose previous connection has closed, or whose wait is over. No wait ends during an
-        outage: the previous connection may have commands to complete, and a new leader would accept either.
-        """
-        if not self._pending_logons:
+        if not self._logons.pending:
             return
         self._watch.use()
-        connected = {admitted.name: client for client, admitted in self._clients.items()}
-        for client, (since, logon) in list(self._pending_logons.items()):
-            if logon.name == self.operations.renumbering:
-                continue
-            if not (self._is_refusing or self._owners.can_choose(logon, since)):
-                continue
-            if not (self._is_refusing or self._watch.has_resumed or time.monotonic() >= since + RESUME_TIMEOUT_S):
-                continue
-            is_duplicate, deadline = logon.name in connected, since + RECONNECT_WAIT_S
-            if not is_duplicate or self._is_refusing or (self._lost_at is None and time.monotonic() >= deadline):
-                del self._pending_logons[client]
-                self._admit_trader(client, logon, 0 if is_duplicate else TAKEOVER_WAIT_NS)
-                if client in self._clients:
-                    connected[logon.name] = client
+        for client, logon, takeover_wait_ns in self._logons.take_due(time.monotonic(), self._clients, self._is_held):
+            if claim := self._authenticate(client, logon, logon.name):
+                self._gateway.log_on(client, self._admission(client, logon.comp_id, takeover_wait_ns), claim)
 
-    def _admit_trader(self, client: int, logon: Logon, takeover_wait_ns: int) -> None:
-        if claim := self._authenticate(client, logon, logon.name):
-            self._gateway.log_on(client, self._admission(client, logon.comp_id, takeover_wait_ns), claim)
+    def _is_held(self, logon: Logon, since: float) -> bool:
+        """True if a logon must wait for a renumbering, the session list or the instruments."""
+        if logon.name == self.operations.renumbering:
+            return True
+        has_instruments = self._watch.has_resumed or time.monotonic() >= since + RESUME_TIMEOUT_S
+        return not (self._logons.is_refusing or (self._owners.can_choose(logon, since) and has_instruments))
 
     def _admit_subscriber(self, client: int, logon: Logon) -> None:
         """Admit a market data client, which needs no session on the node."""
@@ -466,7 +435,7 @@ class FixGateway:
         try:
             if hours is not None and day is None:
                 raise NotAdmitted("the venue is closed: see [hours]")
-            if self._is_refusing and not logon.wants_market_data:
+            if self._logons.is_refusing and not logon.wants_market_data:
                 raise NotAdmitted(OUTAGE)
             listed = self._owners.with_listed_version(logon)
             user = self._admit(listed)
@@ -485,17 +454,9 @@ class FixGateway:
         """Return an admitted client's settings for the native loop."""
         counterparty, day = self._counterparties.get(comp_id), self._clients[client].day
         resets = day is not None and self.config.hours is not None and self.config.hours.reset
-        return Admission(
+        return Admission.of(counterparty, self._dictionaries.get(comp_id), takeover_wait_ns)._replace(
             day_began_ns=round(day.timestamp()) * 1_000_000_000 if resets and day is not None else 0,
-            cancel_after_ns=0 if counterparty is None else counterparty.cancel_after_ns,
-            messages_per_s=0 if counterparty is None else counterparty.messages_per_second,
-            dictionary=self._dictionaries.get(comp_id),
-            takeover_wait_ns=takeover_wait_ns,
             is_drop_copy=self._clients[client].is_drop_copy,
-            keeps_good_till=counterparty is not None and counterparty.keep_good_till,
-            keeps_on_logout=counterparty is not None and counterparty.keep_on_logout,
-            has_microseconds=counterparty is not None and counterparty.microseconds,
-            gets_session_status=counterparty is not None and counterparty.trading_session_status,
             credential=credential_of(comp_id, counterparty, self.config) if self._custom_admit is None else None,
         )
 
@@ -519,7 +480,7 @@ class FixGateway:
                 client.day = today
 
     def _on_disconnect(self, client: int, reason: str, peer_address: str | None) -> None:
-        self._pending_logons.pop(client, None)
+        self._logons.pending.pop(client, None)
         self._queries.cancel(client)
         self._drop_copies.remove(client)
         self._subscribers.discard(client)

@@ -10,10 +10,13 @@ from seriatim._transport.link_settings import link_settings
 from seriatim.aeron.liveness import check_access
 from seriatim.errors import ConfigError
 from seriatim.gateways.fix.quickfix_dictionary import dictionary_text
-from seriatim.gateways.fix.settings import LISTEN, MARKET_DATA, FixConfig
+from seriatim.gateways.fix.settings import LISTEN, MARKET_DATA, Counterparty, FixConfig
 from seriatim.gateways.sockets import nonblocking_listener, raise_open_file_limit, tls_pems
 
 log = Log("seriatim.fix")
+
+UNLISTED = Counterparty(comp_id="unlisted")
+"""The default settings of a client."""
 
 
 class Admission(NamedTuple):
@@ -36,6 +39,23 @@ class Admission(NamedTuple):
     gets_session_status: bool
     credential: bytes | None = None
     """The credential that its logon to a cluster names."""
+
+    @classmethod
+    def of(cls, counterparty: Counterparty | None, dictionary: int | None, takeover_wait_ns: int) -> "Admission":
+        """Return the order entry settings of a listed or an unlisted client, without a daily reset or a credential."""
+        party = counterparty or UNLISTED
+        return cls(
+            day_began_ns=0,
+            cancel_after_ns=party.cancel_after_ns,
+            messages_per_s=party.messages_per_second,
+            dictionary=dictionary,
+            takeover_wait_ns=takeover_wait_ns,
+            is_drop_copy=not party.may_trade,
+            keeps_good_till=party.keep_good_till,
+            keeps_on_logout=party.keep_on_logout,
+            has_microseconds=party.microseconds,
+            gets_session_status=party.trading_session_status,
+        )
 
 
 def read_dictionaries(config: FixConfig) -> dict[str, str]:

@@ -11,6 +11,7 @@ pub mod context;
 pub mod coverage;
 pub mod environment;
 pub mod faults;
+pub mod guest;
 pub mod host;
 pub mod report;
 pub mod run;

@@ -11,10 +11,11 @@ use super::{TICK_INTERVAL_NS, World, WorldConfig};
 use crate::actors::link_client::LinkClient;
 use crate::actors::recorder::Outage;
 use crate::actors::session_log::SessionLog;
-use crate::context::{NODE_WEIGHT, STEP_NS};
+use crate::context::{Context, NODE_WEIGHT, STEP_NS};
 use crate::environment::random::Random;
 use crate::environment::transport::SimulatedLink;
 use crate::faults::Fault;
+use crate::guest::Guest;
 use crate::host::{Host, SessionOrders};
 use crate::servers::Servers;
 use crate::servers::cluster::hold::HeldFault;
@@ -37,6 +38,8 @@ const PLANNED_CLIENTS: usize = 3;
 const FAULT_INTERVAL_TIMEOUTS: i64 = 2;
 /// A fault of a service is injected once in this many steps, on average. Most takeovers complete in between.
 const SERVICE_FAULT_ONE_IN: u64 = 800;
+/// The same for a fault of the guest. Most FIX logons and resends complete in between.
+const GUEST_FAULT_ONE_IN: u64 = 1_500;
 /// Under production timing, the longest step for which the caller sets no limit.
 const STEP_NS_MAX: i64 = 1_000_000;
 
@@ -53,6 +56,8 @@ pub struct Alarm {
 pub struct ControlledWorld {
     /// The servers, the network and all clients.
     pub world: World,
+    /// An additional actor.
+    pub guest: Option<Box<dyn Guest>>,
     /// The recent history.
     pub timeline: Timeline,
     /// The number and the kind of each fault that was injected.
@@ -97,6 +102,7 @@ impl ControlledWorld {
         Self {
             world,
             production,
+            guest: None,
             timeline: Timeline::default(),
             injected: Vec::new(),
             alarm: None,
@@ -144,6 +150,36 @@ impl ControlledWorld {
         self.world.context.random.next_u64()
     }
 
+    /// Returns the settings of a link that acts as the operator.
+    pub fn link_config(&self, has_fallback: bool, timeout_ns: i64, reconnect_ns: i64) -> Config {
+        let nodes = self.world.config.nodes;
+        Config {
+            members: match nodes {
+                1 => vec!["the simulated network".into()],
+                _ => (1..=nodes).map(|id| format!("simulated member {id}")).collect(),
+            },
+            is_cluster: nodes > 1,
+            recorders: nodes,
+            has_fallback,
+            timeout_ns,
+            reconnect_ns,
+            ..Config::default()
+        }
+    }
+
+    /// Returns the state that all actors share.
+    pub fn context(&mut self) -> &mut Context {
+        &mut self.world.context
+    }
+
+    /// Describes the outstanding work, or returns `None` once the world and its guest have settled.
+    pub fn unsettled(&self) -> Option<String> {
+        if !self.world.is_settled() {
+            return Some(self.world.unsettled());
+        }
+        self.guest.as_ref()?.unsettled().map(String::from)
+    }
+
     /// Runs one step.
     pub fn step(&mut self, has_faults: bool) {
         if self.production.is_some() {
@@ -156,8 +192,17 @@ impl ControlledWorld {
             let seed = self.schedule.next_u64();
             self.service_fault = self.number_fault().then_some((self.scheduled, seed));
         }
+        if has_faults && self.guest.is_some() && self.schedule.one_in(GUEST_FAULT_ONE_IN) {
+            let seed = self.schedule.next_u64();
+            if self.number_fault()
+                && let Some(guest) = &mut self.guest
+            {
+                guest.on_fault(self.scheduled, seed);
+            }
+        }
         self.renew_held();
         self.world.step_actor(has_faults);
+        self.guest.iter_mut().for_each(|guest| guest.step(&mut self.world.context));
         self.observe_leader();
         (0..self.clients()).for_each(|client| self.observe(client));
     }
@@ -319,18 +364,7 @@ impl Host for ControlledWorld {
 
     fn add_client(&mut self, has_fallback: bool, timeout_ns: i64, reconnect_ns: i64) -> usize {
         let WorldConfig { nodes, clients, .. } = self.world.config;
-        let config = Config {
-            members: match nodes {
-                1 => vec!["the simulated network".into()],
-                _ => (1..=nodes).map(|id| format!("simulated member {id}")).collect(),
-            },
-            is_cluster: nodes > 1,
-            recorders: nodes,
-            has_fallback,
-            timeout_ns,
-            reconnect_ns,
-            ..Config::default()
-        };
+        let config = self.link_config(has_fallback, timeout_ns, reconnect_ns);
         let mut client = LinkClient::new(Random::new(self.random()), config);
         client.wire.detects_corruption = true;
         self.world.links.push(client);
@@ -381,10 +415,15 @@ impl Host for ControlledWorld {
     }
 
     /// Returns true if the caller's services need a turn before the next step.
+    fn take_ready(&mut self, ready: &mut Vec<i64>) {
+        self.guest.iter_mut().for_each(|guest| guest.take_ready(self.world.now_ns(), ready));
+    }
+
     fn is_alarm_due(&self) -> bool {
-        self.alarm.is_some_and(|alarm| {
-            self.world.now_ns() >= alarm.at_ns || self.blocks().len() > alarm.blocks || self.service_fault.is_some()
-        })
+        self.guest.as_ref().is_some_and(|guest| guest.is_alarm_due(self.world.now_ns()))
+            || self.alarm.is_some_and(|alarm| {
+                self.world.now_ns() >= alarm.at_ns || self.blocks().len() > alarm.blocks || self.service_fault.is_some()
+            })
     }
 
     fn step_until(&mut self, limit_ns: i64) {

@@ -59,7 +59,7 @@ pub struct Gateway {
 
 /// The fields of `seriatim.gateways.fix.native_gateway.Admission`.
 #[derive(FromPyObject)]
-struct AdmissionFields {
+pub struct AdmissionFields {
     day_began_ns: i64,
     cancel_after_ns: i64,
     messages_per_s: u32,
@@ -95,7 +95,7 @@ impl From<AdmissionFields> for Admission {
 
 /// The fields of `seriatim.gateways.fix.drop_copies.Source`.
 #[derive(FromPyObject)]
-struct SourceFields {
+pub struct SourceFields {
     session: u32,
     name: String,
     version: String,
@@ -103,13 +103,21 @@ struct SourceFields {
     last_event: u64,
 }
 
-fn read_dictionary(text: &str) -> Result<Dictionary, Error> {
+pub fn source_list(sources: Vec<SourceFields>, newest_session: u32) -> SourceList {
+    let source = |SourceFields { session, name, version, route, last_event }| {
+        Some((session, Source { name, version: Version::of(version.as_bytes())?, route, last_event }))
+    };
+    let sources = sources.into_iter().filter_map(source).collect();
+    SourceList { sources, newest_session }
+}
+
+pub fn read_dictionary(text: &str) -> Result<Dictionary, Error> {
     Dictionary::read(text).map_err(|bad| {
         Error::new(Code::InvalidArgument, format!("line {} of a FIX dictionary: {}", bad.line, bad.reason_text))
     })
 }
 
-fn standard_dictionaries() -> Result<Vec<Dictionary>, Error> {
+pub fn standard_dictionaries() -> Result<Vec<Dictionary>, Error> {
     STANDARD_DICTIONARIES.into_iter().map(read_dictionary).collect()
 }
 
@@ -300,11 +308,7 @@ impl Gateway {
     }
 
     fn deliver_sources(&self, client: ClientId, sources: Vec<SourceFields>, newest_session: u32) {
-        let source = |SourceFields { session, name, version, route, last_event }| {
-            Some((session, Source { name, version: Version::of(version.as_bytes())?, route, last_event }))
-        };
-        let sources = sources.into_iter().filter_map(source).collect();
-        self.send_to_orders(OrderMessage::Sources(client, SourceList { sources, newest_session }));
+        self.send_to_orders(OrderMessage::Sources(client, source_list(sources, newest_session)));
     }
 
     fn retire_instruments(&self, terms: Buffer<InstrumentRow>) {

@@ -1,8 +1,8 @@
 //! `seriatim._core.fix`: the FIX gateway's event loops, and the load generator of its benchmark.
 
-mod gateway;
+pub mod gateway;
 mod load;
-mod request;
+pub mod request;
 pub mod sessions;
 
 use pyo3::prelude::*;

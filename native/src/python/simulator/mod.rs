@@ -2,6 +2,7 @@
 
 mod backtest;
 mod clock;
+mod fix;
 mod host;
 mod link;
 mod venue;
@@ -21,6 +22,8 @@ pub mod simulator {
     use super::backtest::BacktestVenue;
     #[pymodule_export]
     use super::clock::set_clock;
+    #[pymodule_export]
+    use super::fix::FixGateways;
     #[pymodule_export]
     use super::host::Host;
     #[pymodule_export]

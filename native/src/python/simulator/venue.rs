@@ -177,7 +177,7 @@ impl Venue {
     }
 
     fn unsettled(&self) -> PyResult<Option<String>> {
-        self.with(|venue| (!venue.world.is_settled()).then(|| venue.world.unsettled()))
+        self.with(|venue| venue.unsettled())
     }
 
     fn state(&self) -> PyResult<State> {

@@ -22,8 +22,13 @@ impl ControlledWorld {
         let (world, next) = (&mut self.world, faults.next);
         let origin_ns = world.now_ns() - world.context.client_clock_ns();
         let limit_ns = limit_ns.min(origin_ns + next.latest_ns).min(self.alarm.map_or(i64::MAX, |alarm| alarm.at_ns));
+        let limit_ns = self.guest.as_ref().map_or(limit_ns, |guest| limit_ns.min(guest.due_ns(&world.context)));
         let blocks = world.servers.log().len();
         let actor = scheduler.step(world, limit_ns, has_faults);
+        self.guest.iter_mut().for_each(|guest| guest.step(&mut world.context));
+        let hits_guest = self.guest.as_ref().is_some_and(|guest| guest.unsettled().is_some())
+            && world.now_ns() >= origin_ns + next.earliest_ns
+            && (next.trigger == Some(Trigger::Sent) || world.servers.log().len() > blocks);
         let victim = match (next.trigger, actor) {
             _ if world.now_ns() < origin_ns + next.earliest_ns => None,
             (Some(Trigger::Sent), Some(Actor::Link(client))) if !world.links[client].sent.is_empty() => Some(client),
@@ -32,7 +37,7 @@ impl ControlledWorld {
             }
             _ => None,
         };
-        let is_due = victim.is_some() || world.now_ns() >= origin_ns + next.latest_ns;
+        let is_due = victim.is_some() || hits_guest || world.now_ns() >= origin_ns + next.latest_ns;
         let due = is_due.then(|| (faults.pop(), Vec::from_iter(scheduler.links())));
         match actor {
             Some(Actor::Link(client)) => self.observe(client),
@@ -48,6 +53,12 @@ impl ControlledWorld {
     /// Injects a fault. One of a connection hits `victim`, or else any of the open `clients`.
     fn inject_scheduled(&mut self, scheduled: ScheduledFault, victim: Option<usize>, clients: &[usize]) {
         let ScheduledFault { number, fault, duration_ns, seed, .. } = scheduled;
+        // The guest and the services share the faults without a kind.
+        if let (None, Some(guest)) = (fault, &mut self.guest)
+            && (self.alarm.is_none() || number.is_multiple_of(2))
+        {
+            return guest.on_fault(number, seed);
+        }
         let Some(fault) = fault else { return self.service_fault = self.alarm.and(Some((number, seed))) };
         // A client does not repeat a first logon that a single node refuses or interrupts.
         if self.world.config.nodes == 1 && clients.iter().any(|client| self.world.links[*client].awaits_first_logon()) {
