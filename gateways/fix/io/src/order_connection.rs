@@ -221,12 +221,14 @@ impl<E: Environment> OrderConnection<E> {
         let is_timed_out = now_ns - self.progress_ns >= TIMEOUT_NS;
         match &mut self.phase {
             Phase::Active(active) => {
-                active.client.tick(&shared.instruments, now_ns);
                 if is_timed_out {
+                    // Without unsent output, the time has passed while the gateway itself was suspended.
+                    let is_slow = !active.client.output().is_empty() || self.transport.has_pending_output();
                     let reason = self.transport.close_reason().or(active.client.close_reason());
-                    let reason = reason.unwrap_or("slow consumer: the client has stopped reading");
-                    self.close_reason = self.close_reason.take().or(Some(reason.into()));
+                    let reason = reason.or(is_slow.then_some("slow consumer: the client has stopped reading"));
+                    self.close_reason = self.close_reason.take().or(reason.map(Box::from));
                 }
+                active.client.tick(&shared.instruments, now_ns);
             }
             Phase::New if is_timed_out => self.close_with("no Logon was received"),
             _ => {}
