@@ -56,7 +56,7 @@ class SimulatedClient(Client):
 
     def _link_for(self, config: ClientConfig | None) -> NativeLink:  # noqa: ARG002
         venue = weakref.proxy(self.venue)  # the garbage collector cannot see a cycle through the native link
-        link = core.Link(venue.native, self._index, lambda: venue._services.on_alarm())  # noqa: PLW0108
+        link = core.Link(venue.native, self._index, lambda: venue._on_alarm())  # noqa: PLW0108
         return cast("NativeLink", SimulatedLink(link, venue._timing.timeout_s, venue._timing.reconnect_s))
 
     def _release_at_exit(self) -> bool:

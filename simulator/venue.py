@@ -4,8 +4,9 @@ from collections.abc import Callable, Coroutine, Iterable
 from functools import cached_property
 from numbers import Real
 from os import PathLike
-from typing import Any, Self, SupportsIndex, TypeVar
+from typing import TYPE_CHECKING, Any, Self, SupportsIndex, TypeVar
 
+from seriatim._common.virtual import not_simulated
 from seriatim._core import simulator as core
 from seriatim._transport.session_claim import NO_TAG
 from seriatim.client._messages import SequencedMessage
@@ -37,6 +38,11 @@ from seriatim.simulator.simulation import (
     read_outcome,
 )
 
+if TYPE_CHECKING:
+    from seriatim.gateways.fix.settings import FixConfig
+    from seriatim.simulator.fix import SimulatedFixGateway
+    from seriatim.simulator.fix._scheduler import GatewayScheduler
+
 T = TypeVar("T")
 DEFAULT_FAULTS = tuple(name for name in FAULTS if name not in ("rival", "operator"))
 """All faults except those that a test's client cannot survive alone: a session takeover and a closed venue."""
@@ -46,6 +52,8 @@ DEFAULT_CLUSTER_FAULTS = (
     *("torn-write", "clock-skew"),
 )
 """A cluster's default faults. They stop no member permanently, so a majority remains when the test kills one."""
+FIX_FAULTS = "fix-kill", "fix-cut"
+"""The faults of FIX gateways. Like those of services, they are on by default."""
 POLL_NS = 1_000_000
 """Under production timing, the longest time between two checks of a condition."""
 ADVANCE_S_MAX = 31 * 86_400
@@ -98,6 +106,8 @@ class SimulatedVenue(FailoverVenue):
         """The native venue, for its clients."""
         self._timeline, self._log = Timeline(self.native), SimulatedLog(self.native)
         self._services = ServiceScheduler(self, [name for name in SERVICE_FAULTS if faults is None or name in faults])
+        self._fix_faults = [name for name in FIX_FAULTS if faults is None or name in faults]
+        self._fix: GatewayScheduler | None = None
         self._has_ended = False
         self._clients: list[SimulatedClient] = []
         """Keeps the clients connected, so that a run does not depend on the garbage collector."""
@@ -125,7 +135,8 @@ class SimulatedVenue(FailoverVenue):
     @property
     def injected_faults(self) -> dict[int, str]:
         """The names of the faults that the seed has injected so far, by their numbers."""
-        return dict(sorted([*self.native.injected(), *self._services.injected.items()]))
+        others = self._services.injected | (self._fix.faults.injected if self._fix else {})
+        return dict(sorted([*self.native.injected(), *others.items()]))
 
     @property
     def has_ended(self) -> bool:
@@ -180,6 +191,16 @@ class SimulatedVenue(FailoverVenue):
         self._services.add(service)
         return service
 
+    def fix_gateway(self, config: "FixConfig | None" = None) -> "SimulatedFixGateway":
+        """Start a FIX gateway. By default it admits any client, on the first free port from 127.0.0.1:9878.
+
+        Raises ConfigError for a setting that is not simulated.
+        """
+        from seriatim.simulator.fix._scheduler import GatewayScheduler  # noqa: PLC0415 (most tests need no gateway)
+
+        self._fix = self._fix or GatewayScheduler(self, self._fix_faults)
+        return self._fix.add(config)
+
     def run_async(self, program: Coroutine[Any, Any, T]) -> T:
         """Like `asyncio.run`, in virtual time. The program's clients, receivers and followers reach this venue.
 
@@ -198,7 +219,7 @@ class SimulatedVenue(FailoverVenue):
 
     @cached_property
     def _loop(self) -> VirtualLoop:
-        return VirtualLoop(self.native, self.seed, self._services.on_alarm)
+        return VirtualLoop(self.native, self.seed, self._on_alarm, self._connect)
 
     def run(self, steps: int = 1, *, faults: bool = True) -> None:
         """Advance the simulation. Each step runs one actor and may inject a fault. It takes up to 60 µs, or up to 1 ms
@@ -210,7 +231,7 @@ class SimulatedVenue(FailoverVenue):
         for done in range(0, steps, batch):
             remaining = min(batch, steps - done)
             while remaining := self.native.step(remaining, bool(faults)):
-                self._services.on_alarm()
+                self._on_alarm()
             self._after_steps()
 
     def advance(self, seconds: float) -> None:
@@ -294,6 +315,18 @@ class SimulatedVenue(FailoverVenue):
         self._log.close()
         self._clients.clear()
 
+    def _on_alarm(self) -> None:
+        """Give the gateways or the services a turn. If both need one, the alarm stays due."""
+        if self._fix and self._fix.native.is_alarm_due():
+            self._fix.poll()
+        else:
+            self._services.on_alarm()
+
+    async def _connect(self, loop: VirtualLoop, protocol_factory: Any, host: str, port: int) -> Any:
+        if self._fix is None:
+            raise not_simulated(f"connect to {host}:{port}", "for FIX, call venue.fix_gateway() first")
+        return await self._fix.connect(loop, protocol_factory, host, port)
+
     def _subscribe(self, topics: tuple[str, ...], start: Start, events: bool) -> Subscription[Item]:
         return SimulatedSubscription(self, topics, start, events=events)
 
@@ -317,6 +350,8 @@ class SimulatedVenue(FailoverVenue):
     def _heal(self) -> None:
         self.native.clear_faults()
         self._services.heal()
+        if self._fix:
+            self._fix.heal()
         self.run(STEPS_PER_POLL, faults=False)
         self._settle(self.native.has_converged)
 
@@ -355,7 +390,7 @@ class SimulatedVenue(FailoverVenue):
         if self._runs_program:
             until_ns = min(until_ns, self.now_ns + POLL_NS)
         if self.native.run_to(until_ns, faults):
-            self._services.on_alarm()
+            self._on_alarm()
         self._after_steps()
 
     def _after_steps(self) -> None:
@@ -387,8 +422,8 @@ def _simulation(
         raise ConfigError(f"nodes of a simulated venue must be 1, 3 or 5, not {nodes!r}")
     if faults is None:
         faults = DEFAULT_FAULTS if nodes == 1 else DEFAULT_CLUSTER_FAULTS
-    check_faults(faults, (*(FAULTS if nodes == 1 else CLUSTER_FAULTS), *SERVICE_FAULTS))
-    faults = tuple(name for name in faults if name not in SERVICE_FAULTS)
+    check_faults(faults, (*(FAULTS if nodes == 1 else CLUSTER_FAULTS), *SERVICE_FAULTS, *FIX_FAULTS))
+    faults = tuple(name for name in faults if name not in (*SERVICE_FAULTS, *FIX_FAULTS))
     if nodes == 1:
         return Simulation(seed, 0, clients, faults, "fsync" if durability is None else durability)
     simulation = ClusterSimulation(seed, 0, clients, faults, "quorum" if durability is None else durability, nodes)

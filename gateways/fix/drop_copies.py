@@ -27,7 +27,10 @@ class Source(NamedTuple):
 
 
 def sources_of(
-    comp_id: str, sessions: Iterable[GatewaySession], config: FixConfig, is_authentic: Callable[[GatewaySession, str], bool]
+    comp_id: str,
+    sessions: Iterable[GatewaySession],
+    config: FixConfig,
+    is_authentic: Callable[[GatewaySession, str], bool],
 ) -> Iterator[Source]:
     """Yield the sources of a drop copy client, including the sessions of removed clients and of former users."""
     watched = {source for party in config.counterparties if party.comp_id == comp_id for source in party.drop_copy_of}

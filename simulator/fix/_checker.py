@@ -52,7 +52,7 @@ def check_resends(firm: Firm) -> Iterator[str]:
             continue
         if message.kind not in SESSION_KINDS and _content(message) != originals.get(message.number):
             yield f"{firm.name}: {message} differs from the delivered message with its number"
-        elif skipped := originals.keys() & range(message.number, message.unsigned(36)):  # NewSeqNo
+        elif message.get(123) == "Y" and (skipped := originals.keys() & range(message.number, message.unsigned(36))):
             yield f"{firm.name}: {message} fills the gap of report {min(skipped)}"
 
 
@@ -79,7 +79,7 @@ def _logged_reports(session: int, rows: np.ndarray) -> Iterator[Report]:
         elif kind == EventKind.CANCELLED:
             yield Report("cancelled", parties[1], 0)
         elif kind == EventKind.FILLED:
-            for owner, order_id, leaves in (parties[:3], parties[3:]):
+            for owner, order_id, leaves in (parties[3:], parties[:3]):  # the maker first
                 if owner == session:
                     yield Report("fill", order_id, leaves, quantity, price)
 

@@ -57,6 +57,7 @@ class Conductor:
                 for line in lines.splitlines():
                     _, direction, message = line.decode(errors="replace").split(" ", 2)
                     self._gateway._note(f"{'receives' if direction == '<' else 'sends'} {message}")
+                self._gateway._scheduler.faults.on_traffic(self._gateway, now)
             case Request.Admit(client, logon, address):
                 self._logons.pending[client] = now, Logon.read(logon, address)
             case Request.Events() | Request.Checkpoint() | Request.Instruments():
@@ -131,7 +132,9 @@ class Conductor:
 
     def _deliver_sources(self) -> None:
         sessions = [
-            GatewaySession(session, is_connected=False, last_event=last_event, next_in=0, next_out=0, name=name, owner="")
+            GatewaySession(
+                session, is_connected=False, last_event=last_event, next_in=0, next_out=0, name=name, owner=""
+            )
             for session, name, last_event in self._native.sessions()
         ]
         for client in self._drop_copies:

@@ -5,22 +5,21 @@ import math
 from collections.abc import Callable
 from dataclasses import replace
 from itertools import count
-from random import Random
 from typing import TYPE_CHECKING
 
+from seriatim._common.virtual import not_simulated
 from seriatim._core import simulator as core
 from seriatim.config import check_settings
 from seriatim.errors import ConfigError
 from seriatim.gateways.fix.settings import LISTEN, FixConfig
 from seriatim.gateways.settings import address_of
+from seriatim.simulator.fix._faults import FaultInjector
 from seriatim.simulator.fix._gateway import SimulatedFixGateway
 from seriatim.simulator.fix._transport import StreamTransport
 
 if TYPE_CHECKING:
     from seriatim.simulator.venue import SimulatedVenue
 
-FAST_FAULT_S, PRODUCTION_FAULT_S = (0.001, 0.03), (0.05, 2.0)
-"""Range of the time for which a gateway is dead, or for which one side does not notice a cut."""
 LOOPBACK, FIRST_PORT = address_of(LISTEN)
 ANY_HOST = "0.0.0.0", "::"
 
@@ -33,8 +32,7 @@ class GatewayScheduler:
             raise ConfigError("a FIX gateway refuses a node whose durability is `relaxed`; leave durability out")
         self.venue, self.native = venue, core.FixGateways(venue.native)
         self.gateways: list[SimulatedFixGateway] = []
-        self.injected: dict[int, str] = {}
-        self._faults, self._start_ns = faults, venue.now_ns
+        self.faults, self._start_ns = FaultInjector(venue, faults, self.gateways), venue.now_ns
         self._listeners: dict[tuple[str, int], SimulatedFixGateway] = {}
 
     @property
@@ -60,40 +58,36 @@ class GatewayScheduler:
     def poll(self) -> None:
         """Inject the faults that are due, give each conductor a turn, and set the alarm."""
         now = self.now
-        for number, seed in self.native.take_faults():
-            if self._faults and self.gateways:
-                self._inject(number, Random(seed), now)
-        wake_at = min([gateway._poll(now) for gateway in self.gateways], default=math.inf)
+        self.faults.poll(self.native.take_faults(), now)
+        wake_at = min([*(gateway._poll(now) for gateway in self.gateways), self.faults.due_at])
         at_ns = None if wake_at == math.inf else self._start_ns + math.ceil(wake_at * 1e9) + 1
         self.native.set_alarm(at_ns, any(it._conductor and it._conductor.queries for it in self.gateways))
 
+    def heal(self) -> None:
+        """Start the dead gateways."""
+        self.native.take_faults()
+        self.faults.cancel()
+        for gateway in self.gateways:
+            gateway.start()
+
     async def connect(
-        self, loop: asyncio.AbstractEventLoop, protocol_factory: Callable[[], asyncio.BaseProtocol], host: str, port: int
+        self,
+        loop: asyncio.AbstractEventLoop,
+        protocol_factory: Callable[[], asyncio.BaseProtocol],
+        host: str,
+        port: int,
     ) -> tuple[asyncio.Transport, asyncio.BaseProtocol]:
         """Serve the loop's `create_connection`."""
         if (gateway := self._find(host, int(port))) is None:
             known = ", ".join(text for gateway in self.gateways for text in gateway.config.listen)
-            raise ConfigError(
-                f"nothing listens on {host}:{port} in the simulation, which has only FIX order entry, on {known}. "
-                "Connect to gateway.address, or set `listen` in the gateway's FixConfig"
-            )
+            advice = f"only FIX order entry is simulated, on {known}; use that, or set `listen` in the FixConfig"
+            raise not_simulated(f"connect to {host}:{port}", advice)
         await asyncio.sleep(gateway._round_trip_s())
         transport = StreamTransport(loop, gateway, protocol_factory)
         return transport, transport.get_protocol()
 
     def _find(self, host: str, port: int) -> SimulatedFixGateway | None:
         return next(filter(None, (self._listeners.get((name, port)) for name in (_resolve(host), *ANY_HOST))), None)
-
-    def _inject(self, number: int, random: Random, now: float) -> None:
-        name, gateway = random.choice(self._faults), random.choice(self.gateways)
-        duration_s = random.uniform(*PRODUCTION_FAULT_S if self.venue._timing.is_production else FAST_FAULT_S)
-        self.injected[number] = name
-        self.venue._timeline.note(f"fault {number}", f"{name}, {gateway._label}")
-        if name == "fix-kill":
-            gateway._kill(now + duration_s)
-        else:
-            gateway_delay_ns, client_delay_ns = random.choices((0, round(duration_s * 1e9)), k=2)
-            self.native.cut(gateway._index, gateway_delay_ns, client_delay_ns)
 
 
 def _resolve(host: str) -> str:

@@ -1,7 +1,7 @@
 """`seriatim sim --fix`: firms and a drop copy use two gateways through kills, cuts and failovers."""
 
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from decimal import Decimal
 from random import Random
@@ -31,7 +31,7 @@ def faults_with_fix(nodes: int) -> tuple[str, ...]:
     return (*(DEFAULT_FAULTS if nodes == 1 else DEFAULT_CLUSTER_FAULTS), *FIX_FAULTS)
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class FixSimulation(Simulation):
     """Parameters of a run. `clients` are firms, and a step is one firm's action. Odd seeds use production timing."""
 
@@ -46,8 +46,10 @@ class FixSimulation(Simulation):
     def _nodes(self) -> int:
         return self.nodes
 
-    def _mode(self) -> str:
-        return "--fix"
+    @property
+    def command(self) -> str:
+        """The command line that reproduces this run."""
+        return f"{super().command} --fix"
 
 
 def run_fix(simulation: Simulation) -> RunResult:
@@ -86,7 +88,7 @@ class FixRun:
 
     def settle(self) -> str | None:
         """Stop the faults, let the firms catch up, and return the first violation that remains."""
-        self._venue.native.stop_faults()
+        self._venue.native.end_faults()
         self._venue.heal()
         violation, rounds_passed = None, 0
         for _ in range(SETTLE_ROUNDS):

@@ -105,6 +105,8 @@ class VirtualLoop(TaskScheduler):
     async def create_connection(self, protocol_factory: Any, host: Any = None, port: Any = None, **options: Any) -> Any:
         if self._connect is None or options.get("sock") is not None:
             raise not_simulated(f"connect to {host}:{port}", NETWORK[1])
+        if options.get("ssl"):
+            raise not_simulated("use TLS", "connect without `ssl`")
         return await self._connect(self, protocol_factory, host, port)
 
     def run_in_executor(self, executor: Any, func: Any, *args: Any) -> asyncio.Future[Any]:  # noqa: ARG002

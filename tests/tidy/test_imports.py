@@ -30,7 +30,7 @@ MAY_IMPORT = {
     "recorder": SERVER,
     "marketdata": SERVER | {"cluster", "recorder"},
     "services": SERVER | {"recorder"},
-    "simulator": SERVER | {"cluster", "marketdata", "recorder", "services"},
+    "simulator": SERVER | {"cluster", "gateways", "marketdata", "recorder", "services"},
     "dataset": SERVER | {"marketdata", "recorder", "simulator"},
     "sinks": SERVER | {"dataset", "recorder"},
     "gateways": CLIENT | {"_reload", "cluster", "marketdata", "metrics", "sequencer"},

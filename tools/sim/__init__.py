@@ -10,6 +10,7 @@ import click
 from rich.table import Table
 
 from seriatim.simulator import CLUSTER_FAULTS, FAULTS, ClusterSimulation, RunResult, Simulation, run, shrink
+from seriatim.simulator.fix._simulation import FIX_STEPS, FixSimulation, faults_with_fix, run_fix
 from seriatim.simulator.simulation import CLIENTS, CLIENTS_MAX, CLUSTER_STEPS, STEPS, add
 from seriatim.tools.options.param_types import Integer
 from seriatim.tools.options.shared import json_option, option
@@ -65,6 +66,11 @@ A cluster has these instead of clock-back and old-streams:
   wrong-clock   all members crash, and one clock is 30 days off
   last-record   all members crash, and a bit flips in one's newest record
   segment-rot   blocks in every member's segments are damaged
+
+\b
+--fix has the default faults of a SimulatedVenue, and:
+  fix-kill  a FIX gateway is killed, and restarts
+  fix-cut   its TCP connections break and lose their bytes in flight
 """
 
 
@@ -79,10 +85,11 @@ A cluster has these instead of clock-back and old-streams:
 @option(
     "--steps",
     type=Integer(0),
-    help=f"Steps per seed before faults stop. [default: {STEPS}; {CLUSTER_STEPS} in a cluster]",
+    help=f"Steps per seed before faults stop. [default: {STEPS}; {CLUSTER_STEPS} in a cluster; {FIX_STEPS} with --fix]",
 )
 @option("--clients", type=Integer(0, CLIENTS_MAX), default=CLIENTS, help="Simulated clients.")
 @option("--real-clients", is_flag=True, help="Use the production client, with recorders and a fallback route.")
+@option("--fix", is_flag=True, help="Let the clients trade over FIX, and check that each report arrives once.")
 @option("--faults", default="all", help="Faults to inject: all, none, or a comma-separated list of those below.")
 @option(
     "--durability",
@@ -102,6 +109,7 @@ def command(
     steps: int | None,
     clients: int,
     real_clients: bool,
+    fix: bool,
     faults: str,
     durability: str | None,
     shrinks: bool,
@@ -124,15 +132,21 @@ def command(
       seriatim sim --seeds 1000
       seriatim sim --nodes 3 --seeds 1000
       seriatim sim --real-clients --steps 20000 --seeds 100
+      seriatim sim --fix --nodes 3 --seeds 20
       seriatim sim --seed 42 --faults crash,cut --shrink
       seriatim sim --mutants --seeds 200
     """
+    if fix and (mutants or real_clients or durability):
+        raise click.UsageError("--fix cannot be combined with --mutants, --real-clients or --durability")
     if mutants and real_clients:
         raise click.UsageError("--mutants runs the standard seeds; leave out --real-clients")
     if mutants:
         report_mutants(seeds if seeds > 1 else 600, steps, nodes, as_json)
         return
-    if nodes in (None, 1):
+    if fix:
+        nodes, durability = nodes or 1, "fsync"
+        first = FixSimulation(seed, clients=clients, faults=faults_of(faults, faults_with_fix(nodes)), nodes=nodes)
+    elif nodes in (None, 1):
         first = Simulation(seed, clients=clients, faults=faults_of(faults))
     elif durability is None:
         first = ClusterSimulation(seed, clients=clients, faults=faults_of(faults, CLUSTER_FAULTS), nodes=nodes)
@@ -166,7 +180,7 @@ def run_seeds(runs: Iterator[Simulation], seeds: int) -> tuple[dict[str, object]
     steps = trace = 0
     with progress("simulating", seeds) as advance_to:
         for done, simulation in enumerate(runs, 1):
-            outcome = run(simulation)
+            outcome = run_fix(simulation) if isinstance(simulation, FixSimulation) else run(simulation)
             add(exercised, [outcome])
             steps += outcome.steps
             # One hash over the trace hashes of all runs, in the manner of FNV.
@@ -204,7 +218,9 @@ def simulations(first: Simulation, seeds: int, durability: str | None) -> Iterat
 
 def failure(simulation: Simulation, outcome: RunResult, shrinks: bool) -> dict[str, object]:
     """Describe a failure, with the command that reproduces it."""
-    shrunk = shrink(simulation) if shrinks else None
+    shrunk = None
+    if shrinks:
+        shrunk = shrink(simulation, run_fix) if isinstance(simulation, FixSimulation) else shrink(simulation)
     if shrunk is not None:
         simulation, outcome = shrunk
     return {
