@@ -56,7 +56,7 @@ def measure(journal: Journal, plan: Plan, runs: int, folder: Path, packages: Pat
             result = run(requote(terms.id, plan))
             summary = result.summary.values()
             seconds["seriatim"].append(time.perf_counter() - start_s)
-            report = {"orders": sum(each.orders for each in summary), "fills": len(result.fills)}
+            report.update(orders=sum(each.orders for each in summary), fills=len(result.fills))
             if packages:
                 peer = json.loads(peers.output(peer_command, peers.RUN_S))
                 seconds["peer_with_compilation"].append(peer["with_jit_s"])
