@@ -1,6 +1,6 @@
 """Derives events from rows that state an order's status and totals, as execution reports do."""
 
-from collections import Counter
+from collections import Counter, OrderedDict
 from dataclasses import dataclass
 from decimal import Decimal
 from typing import NamedTuple
@@ -15,6 +15,8 @@ NAME_THE_FILL = (
     "--column filled=NAME, or that of the open quantity with --column remaining=NAME"
 )
 UNCERTAIN_FILL = f"may not be the quantity that was filled: {NAME_THE_FILL}"
+FILLED_ORDERS_MAX = 1 << 16
+"""The number of filled orders whose final status is recognised when it is repeated."""
 
 
 class Quantities(NamedTuple):
@@ -41,6 +43,7 @@ class OrderStates:
     def __init__(self, skipped: Counter[str]) -> None:
         self._orders: dict[OrderKey, _Order] = {}
         self._skipped = skipped
+        self._filled: OrderedDict[OrderKey, None] = OrderedDict()
         self._time_ns = 0
         self._ended_early: dict[OrderKey, Decimal | None] = {}
         """The quantities of the unknown orders that have ended at `_time_ns`. Sorting by time may shuffle such rows."""
@@ -60,15 +63,42 @@ class OrderStates:
             self._skipped["rejected_by_exchange"] += 1
             return []
         if order is None:
-            quantity = row.last_quantity if action == Action.EXECUTE else row.remaining
-            if action == Action.MODIFY and (size := quantity or row.quantity):
-                self._orders[key] = _Order(price, size, row.filled or Decimal(0))
-            return [(action, row.quantity if quantity is None else quantity)]
+            return self._change_unknown(key, meaning, price, row)
         if not (events := _change(order, meaning, price, row)):
             self._skipped["no_change"] += 1
         if order.open <= 0:
             del self._orders[key]
+            if order.filled:
+                self._note_filled(key)
         return events
+
+    def _change_unknown(self, key: OrderKey, meaning: Meaning, price: int, row: Quantities) -> list[Event]:
+        if meaning.action == Action.EXECUTE:
+            return self._fill_unknown(key, meaning, price, row)
+        if meaning.action == Action.MODIFY and (size := row.remaining or row.quantity):
+            self._orders[key] = _Order(price, size, row.filled or Decimal(0))
+        return [(meaning.action, row.quantity if row.remaining is None else row.remaining)]
+
+    def _fill_unknown(self, key: OrderKey, meaning: Meaning, price: int, row: Quantities) -> list[Event]:
+        """The execution of an order that is older than the file, or has ended. Its earlier fills are unknown."""
+        if key in self._filled and (meaning.is_state or ("filled" in meaning.terms and not row.last_quantity)):
+            self._skipped["no_change"] += 1
+            return []
+        filled = row.filled
+        if filled is None and meaning.is_state and row.quantity and row.remaining is not None:
+            filled = row.quantity - row.remaining
+        if filled and row.quantity and filled < row.quantity:
+            self._orders[key] = _Order(price, row.quantity - filled, filled, states_total=True)
+        elif "filled" in meaning.terms:
+            self._note_filled(key)
+        is_total = meaning.is_state and "partially_filled" in meaning.terms
+        quantity = min(filled, row.quantity or filled) if filled else Decimal(0) if is_total else row.quantity
+        return [(Action.EXECUTE, row.last_quantity or quantity)]
+
+    def _note_filled(self, key: OrderKey) -> None:
+        self._filled[key] = None
+        if len(self._filled) > FILLED_ORDERS_MAX:
+            self._filled.popitem(last=False)
 
     def _follows_its_end(self, time_ns: int, key: OrderKey, meaning: Meaning, row: Quantities) -> bool:
         """Note the row of an unknown order. True if it enters an order whose final status came first."""

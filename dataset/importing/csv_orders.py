@@ -21,11 +21,13 @@ from seriatim.dataset.importing.csv_lots import (
     finest_lot_size,
 )
 from seriatim.dataset.importing.csv_order_states import UNCERTAIN_FILL, OrderStates, Quantities
-from seriatim.dataset.importing.csv_reader import CUT_SHORT, QUOTED_MAX, CellBlock, TimeOrder
+from seriatim.dataset.importing.csv_reader import CUT_SHORT, CellBlock, TimeOrder
+from seriatim.dataset.importing.csv_trades import as_rows, read_trades
 from seriatim.dataset.importing.csv_values import MISSING, Numbers, Times, order_id
 from seriatim.dataset.importing.csv_words import Meaning, parse_side, read_meanings
 from seriatim.dataset.importing.feed import Feed, ImportOptions
-from seriatim.dataset.importing.rows import ABSENT, ADDS, MARKET_ROW, SELL, Action, Crossing
+from seriatim.dataset.importing.rows import ABSENT, ADDS, MARKET_ROW, OFFSETS_PER_TICK, SELL, Action, Crossing
+from seriatim.dataset.importing.ticks import PriceGrid, in_offsets, set_prices
 from seriatim.errors import ConfigError
 from seriatim.schemas import TimeInForce
 
@@ -33,6 +35,7 @@ GENERATED_ID_BASE = 1 << 63
 """A new order without an id is assigned this base plus its line number. Hashed ids are all lower."""
 PRICES = ("price", "new_price", "last_price")
 QUANTITIES = ("quantity", "new_quantity", *FILL_FIELDS)
+OUTLIER_RATIO = 1_000
 FLOAT_RESIDUE = Decimal("1e-12")
 """A smaller open quantity is the error of a subtraction of floats, such as 0.3 - 0.1 - 0.2."""
 NEVER = re.compile(r"never|gtc|nat|-1(\.0*)?|0(\.0*)?|(0001|9999)-.*", re.I)
@@ -45,9 +48,29 @@ Lots = list[Decimal | None]
 class _Extent:
     """The range of a symbol's numbers."""
 
-    price_decimals: int = 0
+    prices: PriceGrid
     quantity_decimals: int = 0
     quantity_max: Decimal = Decimal(0)
+    trade_max: Decimal = Decimal(0)
+    """The largest quantity in `--trades`."""
+
+    def lot_size(self) -> Decimal:
+        """The finest lot size that fits. An order far above every trade is left out, if that keeps the trades exact."""
+        exact = Decimal(1).scaleb(-self.quantity_decimals)
+        if self.trade_max and finest_lot_size(self.quantity_decimals, self.trade_max * OUTLIER_RATIO) == exact:
+            return exact
+        return finest_lot_size(self.quantity_decimals, self.quantity_max)
+
+    def add_price(self, price: Decimal, is_trade: bool) -> None:
+        if not is_trade:
+            self.prices.add_order(int(price.scaleb(DECIMALS_MAX)))
+        elif not _has_too_many_digits(price):
+            self.prices.add_trade(int(price.scaleb(DECIMALS_MAX)))
+
+    def add_quantity(self, quantity: Decimal) -> None:
+        if quantity <= QUANTITY_MAX:
+            self.quantity_decimals = max(self.quantity_decimals, -int(quantity.as_tuple().exponent))
+            self.quantity_max = max(self.quantity_max, quantity)
 
 
 class CsvFeed(Feed):
@@ -95,15 +118,25 @@ class CsvFeed(Feed):
                 if not (has_symbols and self.options.symbol) or symbol in self.options.symbol:
                     if has_symbols and not symbol:
                         raise block.error(symbols.index(symbol), "symbol", "is not a symbol")
-                    extents.setdefault(symbol, _Extent())
+                    extents.setdefault(symbol, _Extent(PriceGrid(DECIMALS_MAX)))
             self._measure(block, symbols, extents)
             yield np.zeros(0, MARKET_ROW)
         if has_symbols:
             self.check_symbols(set(extents))
+        trades = read_trades(self.options.trades, extents, self.times) if self.options.trades else []
+        for trade in trades:
+            extents[trade.symbol].add_price(trade.price, is_trade=True)
+            extents[trade.symbol].add_quantity(trade.quantity)
+            extents[trade.symbol].trade_max = max(extents[trade.symbol].trade_max, trade.quantity)
+        self._add_instruments(extents)
+        self.tape = as_rows(trades, dict(zip(extents, self.instruments, strict=True)))
+        self.tape_quantity = sum((trade.quantity for trade in trades), Decimal(0))
+
+    def _add_instruments(self, extents: dict[str, _Extent]) -> None:
         for symbol, extent in extents.items():
             name, exact = symbol or self.default_symbol(), Decimal(1).scaleb(-extent.quantity_decimals)
-            tick_size = self.options.tick_size or Decimal(1).scaleb(-extent.price_decimals)
-            lot_size = self.options.lot_size or finest_lot_size(extent.quantity_decimals, extent.quantity_max)
+            tick_size = self.choose_tick_size(name, extent.prices)
+            lot_size = self.options.lot_size or extent.lot_size()
             self.ids[symbol] = self.add_instrument(name, tick_size, lot_size)
             if lot_size > exact and not self.options.lot_size:
                 self.rounded.add(self.ids[symbol])
@@ -116,21 +149,20 @@ class CsvFeed(Feed):
         """Widen the wanted symbols' extents to a block's numbers."""
         fields = [field for field in PRICES + QUANTITIES if field in self._table.header.columns]
         self._numbers.learn(cell for field in fields for cell in dict.fromkeys(block[field]))
+        are_trades = [meaning.action == Action.EXECUTE for meaning in read_meanings(block)]
         for field in fields:
 
-            def widen(key: tuple[str, str], field: str = field) -> None:
+            def widen(key: tuple[str, str, bool], field: str = field) -> None:
                 if not (extent := extents.get(key[0])) or not (number := self._number(field, key[1])):
                     return
-                decimals = max(0, -int(number.as_tuple().exponent))
-                if field in PRICES and not self.options.tick_size:
-                    if decimals > DECIMALS_MAX or (decimals and abs(number.scaleb(decimals)) > AMOUNT_MAX):
-                        raise ValueError(f"has too many digits for any tick size: round the column{_opt_out(field)}")
-                    extent.price_decimals = max(extent.price_decimals, decimals)
-                elif field in QUANTITIES and number <= QUANTITY_MAX:
-                    extent.quantity_decimals = max(extent.quantity_decimals, decimals)
-                    extent.quantity_max = max(extent.quantity_max, number)
+                if field in QUANTITIES:
+                    extent.add_quantity(number)
+                elif _has_too_many_digits(number) and not self.options.tick_size:
+                    raise ValueError(f"has too many digits for any tick size: round the column{_opt_out(field)}")
+                else:
+                    extent.add_price(number, key[2] or field == "last_price")
 
-            block.parse_cells(field, list(zip(symbols, block[field], strict=True)), widen)
+            block.parse_cells(field, list(zip(symbols, block[field], are_trades, strict=True)), widen)
 
     def _number(self, field: str, cell: str) -> Decimal | None:
         try:
@@ -152,7 +184,7 @@ class CsvFeed(Feed):
         block.check_complete(is_add | np.isin(rows["action"], (Action.MODIFY, Action.EXECUTE)))
         check_unread(block, is_add, ~is_add & (rows["action"] != 0))
         check_are_orders(block, is_add & [meaning.is_implied for meaning in meanings])
-        rows["time_ns"] = parse_times(block, self.times)
+        rows["time_ns"] = block.parse_times(self.times)
         self._order.check(block, "time", rows["time_ns"], is_wanted)
         rows["side"] = block.parse("side", parse_side)
         block.refuse(is_add & (rows["side"] == 0), "side", "is missing for a new order")
@@ -162,6 +194,7 @@ class CsvFeed(Feed):
         is_dated = is_add & (rows["time_in_force"] == TimeInForce.GOOD_TILL_DATE)
         self._undated_orders += int(np.count_nonzero(is_dated & (expire_times_ns == 0)))
         events = self._in_whole_lots(*self._events(block, rows, meanings))
+        set_prices(events, events["price"], OFFSETS_PER_TICK)
         sources = np.searchsorted(rows["message"], events["message"])
         return self._expiries.insert(events, expire_times_ns[sources].tolist())
 
@@ -185,9 +218,9 @@ class CsvFeed(Feed):
         rows["order"][needs_id] = rows["message"][needs_id] + np.uint64(GENERATED_ID_BASE)
 
     def _read_prices(self, block: CellBlock, rows: np.ndarray, meanings: list[Meaning], is_add: np.ndarray) -> None:
-        rows["price"], price = self._ticks(block, rows, "price"), rows["price"]
+        rows["price"], price = self._prices(block, rows, "price"), rows["price"]
         if "new_price" in self._table.header.columns:
-            new = self._ticks(block, rows, "new_price")
+            new = self._prices(block, rows, "new_price")
             np.copyto(price, new, where=(rows["action"] == Action.MODIFY) & (new != ABSENT) & (new != 0))
         is_market, is_limit = (np.array([term in each.terms for each in meanings]) for term in ("market", "limit"))
         is_limit |= rows["action"] == Action.ADD_UNTRADED
@@ -233,9 +266,10 @@ class CsvFeed(Feed):
             except ValueError as error:
                 raise block.error(index, "quantity" if row.filled is None else "filled", str(error)) from None
         indices = [event[0] for event in events]
-        result, last_price = rows[indices], self._ticks(block, rows, "last_price")[indices]
+        result, last_price = rows[indices], self._prices(block, rows, "last_price")[indices]
         result["action"] = [event[1] for event in events]
-        np.copyto(result["price"], last_price, where=(result["action"] == Action.EXECUTE) & (last_price > 0))
+        is_trade = np.isin(result["action"], (Action.EXECUTE, Action.HIDDEN_TRADE))
+        np.copyto(result["price"], last_price, where=is_trade & (last_price > 0))
         return result, [event[2] for event in events]
 
     def _in_whole_lots(self, rows: np.ndarray, exact: Lots) -> np.ndarray:
@@ -247,16 +281,20 @@ class CsvFeed(Feed):
         rows["quantity"] = [ABSENT if value is None else min(int(value), UNITS_MAX) for value in exact]
         return rows
 
-    def _ticks(self, block: CellBlock, rows: np.ndarray, field: str) -> np.ndarray:
-        def parse(key: tuple[int, str]) -> int:
+    def _prices(self, block: CellBlock, rows: np.ndarray, field: str) -> np.ndarray:
+        """A column in hundredths of a tick."""
+
+        def parse(key: tuple[int, str, bool]) -> int:
             if not key[0] or (number := self._numbers.parse(key[1].strip())) is None:
                 return ABSENT
             size = self.instruments[key[0] - 1].tick_size
-            if (count := number / size) == count.to_integral_value():
-                return max(-1, min(int(count), UNITS_MAX))
+            if (count := in_offsets(number, size)) % OFFSETS_PER_TICK == 0 or key[2]:
+                return round(count)
             raise ValueError(f"is not a multiple of the tick size {size:f}: correct or omit --tick-size")
 
-        return np.array(block.parse_cells(field, _by_instrument(block, rows, field), parse), np.int64)
+        are_trades = np.isin(rows["action"], (Action.EXECUTE, Action.HIDDEN_TRADE)) | (field == "last_price")
+        cells = list(zip(rows["instrument"].tolist(), block[field], are_trades.tolist(), strict=True))
+        return np.array(block.parse_cells(field, cells, parse), np.int64)
 
     def _lots(self, block: CellBlock, rows: np.ndarray, field: str) -> Lots:
         def parse(key: tuple[int, str]) -> Decimal | None:
@@ -299,17 +337,9 @@ class CsvFeed(Feed):
             self.notes.append(f"columns not read: {', '.join(map(ascii, ignored))}; --column selects one")
 
 
-def parse_times(block: CellBlock, times: Times) -> list[int]:
-    """The times of a block's rows. A time of day takes its date from the date column, if there is one."""
-
-    def parse(cells: tuple[str, str]) -> int:
-        day, clock = cells[0].strip(), cells[1].strip()
-        try:
-            return times.parse(f"{day} {clock}") if day and ":" in clock[:3] else times.parse(clock, day)
-        except ValueError as error:
-            raise ValueError(f"on the day {day[:QUOTED_MAX]!r} {error}" if day else error) from None
-
-    return block.parse_cells("time", list(zip(block["date"], block["time"], strict=True)), parse)
+def _has_too_many_digits(price: Decimal) -> bool:
+    decimals = -int(price.as_tuple().exponent)
+    return decimals > DECIMALS_MAX or (decimals > 0 and abs(price.scaleb(decimals)) > AMOUNT_MAX)
 
 
 def _opt_out(field: str) -> str:

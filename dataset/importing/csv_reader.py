@@ -11,6 +11,7 @@ from typing import TypeVar
 import numpy as np
 
 from seriatim._common.text_files import OpenCallback, open_text
+from seriatim.dataset.importing.csv_values import Times
 from seriatim.dataset.importing.numeric_text import LINE_CHARACTERS_MAX, SEPARATORS, split
 from seriatim.dataset.times import SECOND_NS
 from seriatim.errors import ConfigError
@@ -114,6 +115,18 @@ class CellBlock:
             except ValueError as error:
                 raise self.error(cells.index(cell), field, str(error)) from None
         return [values[cell] for cell in cells]
+
+    def parse_times(self, times: Times) -> list[int]:
+        """The times of the rows. A time of day takes its date from the date column, if there is one."""
+
+        def parse(cells: tuple[str, str]) -> int:
+            day, clock = cells[0].strip(), cells[1].strip()
+            try:
+                return times.parse(f"{day} {clock}") if day and ":" in clock[:3] else times.parse(clock, day)
+            except ValueError as error:
+                raise ValueError(f"on the day {day[:QUOTED_MAX]!r} {error}" if day else error) from None
+
+        return self.parse_cells("time", list(zip(self["date"], self["time"], strict=True)), parse)
 
     def error(self, row: int, column: str | int, problem: str) -> ConfigError:
         """The error for a cell."""

@@ -5,6 +5,7 @@ layout, and are viewed as arrays: the library would allocate an object per recor
 """
 
 import io
+import math
 from collections.abc import Generator, Iterator
 from datetime import date
 from pathlib import Path
@@ -15,7 +16,7 @@ import numpy as np
 from seriatim._common.extras import optional_extra
 from seriatim._common.text_files import open_binary
 from seriatim.dataset.importing.feed import ImportOptions
-from seriatim.dataset.importing.mbo import HALT, MBO_BYTES, RESUME, MboFeed, mbo_type
+from seriatim.dataset.importing.mbo import DAY_NS, HALT, MBO_BYTES, RESUME, UNDEFINED_PRICE, MboFeed, mbo_type
 from seriatim.errors import ConfigError
 
 PRELUDE_BYTES = 8
@@ -24,7 +25,7 @@ METADATA_BYTES_MAX = 1 << 30
 HEADER_BYTES = 16
 LENGTH_UNIT_BYTES = 4
 READ_BYTES = 1 << 20
-MBO, STATUS, SYMBOL_MAPPING = 0xA0, 0x12, 0x16
+MBO, STATUS, DEFINITION, SYMBOL_MAPPING = 0xA0, 0x12, 0x13, 0x16
 STATUS_ACTIONS = {7: RESUME, 8: HALT, 9: HALT, 10: HALT}
 """Our action for each DBN status action: 7 trading, 8 halt, 9 pause, 10 suspend."""
 EPOCH = date(1970, 1, 1)
@@ -95,6 +96,11 @@ class DbnFeed(MboFeed):
             raise ConfigError(f"{self.path} is cut short within its metadata: download it again")
         return decoded[0]
 
+    def _define(self, definition: Any) -> None:
+        if 0 < (tick := definition.min_price_increment) < UNDEFINED_PRICE:
+            book = self.symbol_of(definition.instrument_id, definition.ts_recv // DAY_NS), definition.publisher_id
+            self.defined_ticks[book] = math.gcd(self.defined_ticks.get(book, 0), tick)
+
     def _split(self, data: bytes, decoder: Any) -> Generator[tuple[np.ndarray, np.ndarray], None, bytes]:
         """Yield the complete records in `data`, and return the rest."""
         offset = 0
@@ -115,6 +121,8 @@ class DbnFeed(MboFeed):
             elif rtype == SYMBOL_MAPPING:
                 mapping = self._decode(decoder, data[offset : offset + length])
                 self._intervals[mapping.instrument_id] = [(range(0), mapping.stype_out_symbol)]
+            elif rtype == DEFINITION:
+                self._define(self._decode(decoder, data[offset : offset + length]))
             elif rtype == STATUS:
                 yield _as_mbo(self._decode(decoder, data[offset : offset + length])), np.array([self.messages + 1])
             self.messages += count

@@ -16,8 +16,9 @@ from unicodedata import normalize
 import numpy as np
 
 from seriatim._common.text_files import open_binary
-from seriatim.dataset.importing.rows import Crossing
-from seriatim.dataset.times import SECOND_NS, parse_zone
+from seriatim.dataset.importing.rows import MARKET_ROW, Crossing
+from seriatim.dataset.importing.ticks import PriceGrid
+from seriatim.dataset.times import SECOND_NS
 from seriatim.engine import Instrument
 from seriatim.errors import ConfigError
 
@@ -30,8 +31,6 @@ DATES_IN_NAMES = (
     (r"(?<=^S)\d{6}(?=-v)", ("%m%d%y",)),
 )
 """Date patterns for names like AAPL_2012-06-21_…_message_10.csv, 01302019.NASDAQ_ITCH50.gz and S013019-v50.txt.gz."""
-STOCK_TICK = Decimal("0.0001")
-"""The unit of prices in ITCH and LOBSTER."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,6 +45,8 @@ class ImportOptions:
     lot_size: Decimal | None = None
     column: dict[str, str] = field(default_factory=dict)
     trades: Path | None = None
+    order_book: Path | None = None
+    no_order_book: bool = False
 
 
 class Feed(ABC):
@@ -71,6 +72,12 @@ class Feed(ABC):
         self.skipped: Counter[str] = Counter()
         """Counts of order book messages that produced no row, by cause."""
         self.notes: list[str] = []
+        self.warnings: list[str] = []
+        """The ways in which the journal's trades differ from the file's."""
+        self.depth: np.ndarray | None = None
+        """The rows of an order book file for the last batch."""
+        self.tape, self.tape_quantity = np.zeros(0, MARKET_ROW), Decimal(0)
+        """The trades of `--trades`, and their quantity before rounding."""
         self._symbols: set[str] = set()
         self._spellings: dict[str, str] = {}
         self._files: list[BinaryIO] = []
@@ -104,6 +111,15 @@ class Feed(ABC):
         self.instruments.append(Instrument(instrument, symbol, tick_size, lot_size))
         return instrument
 
+    def choose_tick_size(self, name: str, grid: PriceGrid, defined: int = 0) -> Decimal:
+        """Return `--tick-size`, or else the tick size that the file defines or implies."""
+        size = self.options.tick_size or grid.tick_size(defined)
+        if grid.rounds_trades(size):
+            self.warnings.append(f"trade prices of {name!a} are rounded to a hundredth of the tick size {size:f}")
+        if not (self.options.tick_size or defined) and (step := grid.coarser_step(size)):
+            self.notes.append(f"the orders of {name!a} also fit --tick-size {step:f}, but the file does not prove it")
+        return size
+
     @cached_property
     def file_names(self) -> tuple[str, str]:
         """The name of the file that is read, which may be in a zip archive, and the name of the file on disk."""
@@ -127,10 +143,6 @@ class Feed(ABC):
         if (day := self.options.date or next(filter(None, map(date_in_name, self.file_names)), None)) is None:
             raise ConfigError(f"{self.path} has only times of day, and no date in its name: add --date YYYY-MM-DD")
         return day
-
-    def new_york_midnight_ns(self) -> int:
-        """The midnight from which a US stock market's timestamps count."""
-        return midnight_ns(self.day(), self.options.zone or parse_zone("America/New_York"))
 
 
 def midnight_ns(day: date, zone: tzinfo) -> int:

@@ -19,8 +19,7 @@ from seriatim.dataset.importing.lobster import LobsterFeed
 from seriatim.dataset.importing.new_journal import NewJournal, new_journal
 from seriatim.dataset.importing.numeric_text import cells_of, is_header_line, number_of, split
 from seriatim.dataset.importing.report import SKIPPED, FindingCallback, ImportReport
-from seriatim.dataset.importing.rows import MARKET_ROW, TRADE_ROW
-from seriatim.dataset.importing.trade_comparison import TradeComparison
+from seriatim.dataset.importing.rows import MARKET_ROW
 from seriatim.dataset.times import SECOND_NS, format_time
 from seriatim.engine.sizes import size_parts
 from seriatim.errors import ConfigError
@@ -115,17 +114,22 @@ def import_file(
     }
 
 
+def _check_times(path: Path, rows: np.ndarray) -> None:
+    is_invalid = (rows["time_ns"] <= 0) | (rows["time_ns"] > time.time_ns() + AHEAD_MAX_NS)
+    for row in rows[is_invalid][:1]:
+        time_ns = int(row["time_ns"])
+        problem = f"is in the future, at {format_time(time_ns)}" if time_ns > 0 else "has no valid time"
+        raise ConfigError(f"{path}: message {row['message']:,} {problem}; check the date and the zone")
+
+
 class _Import:
     """One import: passes a feed's rows to the native importer, and its output to the journal and the report."""
 
     def __init__(self, feed: Feed, journal: NewJournal, report: ImportReport) -> None:
         self._feed, self._journal, self._report = feed, journal, report
         self._importer = Importer(feed.crossing)
-        self._declared = self._matched = 0
+        self._declared = 0
         self._first_ns: int | None = None
-        self._comparison = None
-        if isinstance(feed, csv_orders.CsvFeed) and feed.options.trades is not None:
-            self._comparison = TradeComparison(feed.options.trades, feed)
 
     def apply(self, rows: np.ndarray) -> None:
         for terms in self._feed.instruments[self._declared :]:
@@ -135,35 +139,36 @@ class _Import:
         if len(rows):
             if self._importer.state().seq >= self._journal.next_snapshot_seq:
                 self._journal.add_snapshot(*self._snapshot())
-            self._check_times(rows)
-            self._first_ns = self._first_ns or int(rows["time_ns"][0])
+            _check_times(self._feed.path, rows)
+            self._first_ns = self._first_ns or self._start(int(rows["time_ns"][0]))
             self._report.add_messages(rows)
             self._report.add_findings(rows[rows["finding"] != 0])
-            self._importer.apply(rows)
+            if self._feed.depth is None:
+                self._importer.apply(rows)
+            else:
+                self._importer.apply_with_depth(rows, self._feed.depth.ravel())
             self._take_output()
+
+    def _start(self, first_ns: int) -> int:
+        """Pass on the file of trades, if there is one, and return the journal's first time."""
+        if self._feed.options.trades is None or not len(tape := self._feed.tape):
+            return first_ns
+        _check_times(self._feed.options.trades, tape)
+        self._importer.set_tape(tape)
+        return min(first_ns, int(tape["time_ns"][0]))
 
     def _snapshot(self) -> tuple[bytes, State]:
         data = self._importer.snapshot(self._journal.journal_id)
         self._take_output()
         return data, read_state(self._importer.state())
 
-    def _check_times(self, rows: np.ndarray) -> None:
-        is_invalid = (rows["time_ns"] <= 0) | (rows["time_ns"] > time.time_ns() + AHEAD_MAX_NS)
-        for row in rows[is_invalid][:1]:
-            time_ns = int(row["time_ns"])
-            problem = f"is in the future, at {format_time(time_ns)}" if time_ns > 0 else "has no valid time"
-            raise ConfigError(f"{self._feed.path}: message {row['message']:,} {problem}; check the date and the zone")
-
     def _take_output(self) -> None:
-        blocks, findings, trades, times_adjusted, adjustment_max_ns = self._importer.take_output()
+        blocks, findings, times_adjusted, adjustment_max_ns = self._importer.take_output()
         for block in blocks:
             self._journal.append(block)
         self._report.add_findings(np.frombuffer(findings, MARKET_ROW))
         self._report.times_adjusted += times_adjusted
         self._report.adjustment_max_ns = max(self._report.adjustment_max_ns, adjustment_max_ns)
-        self._matched += len(trades) // TRADE_ROW.itemsize
-        if self._comparison is not None:
-            self._comparison.add(np.frombuffer(trades, TRADE_ROW))
 
     def finish(self) -> dict[str, Any]:
         feed = self._feed
@@ -171,18 +176,11 @@ class _Import:
             causes = "".join(f"; {count:,} are {SKIPPED[name]}" for name, count in feed.skipped.items() if count)
             raise ConfigError(f"{feed.path} has no orders among its {feed.messages:,} messages{causes}")
         self._importer.finish()
-        (data, state), trades = self._snapshot(), self._importer.trades
+        (data, state), trades, volumes = self._snapshot(), self._importer.trades, self._importer.volumes()
         del self._importer  # free its memory before the snapshot is loaded for verification
         self._journal.add_last_snapshot(data, state)
-        exchange_trades = None
-        if self._comparison is not None:
-            exchange_trades, findings = self._comparison.compare()
-            self._report.add_findings(findings)
-        elif self._matched:
-            feed.notes.append("--trades FILE compares the journal's trades with the exchange's")
         return {
-            **self._report.as_dict(),
-            "exchange_trades": exchange_trades,
+            **self._report.as_dict(volumes),
             "instruments": [
                 {
                     "id": terms.id,

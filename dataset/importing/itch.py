@@ -6,8 +6,8 @@ import numpy as np
 
 from seriatim._common.text_files import open_binary
 from seriatim._core.importing import ItchDecoder, itch_message_bytes
-from seriatim.dataset.importing.feed import STOCK_TICK, Feed
 from seriatim.dataset.importing.rows import MARKET_ROW, Crossing
+from seriatim.dataset.importing.stock_feed import StockFeed
 from seriatim.errors import ConfigError
 
 READ_BYTES = 1 << 20
@@ -29,12 +29,12 @@ def is_itch(head: bytes) -> bool:
     return length > 0 and b"\0" in head[1:5]  # a small stock locate or tracking number has a NUL; text has none
 
 
-class ItchFeed(Feed):
+class ItchFeed(StockFeed):
     """An ITCH feed: one day's visible orders for all stocks."""
 
     name = "itch"
     crossing = Crossing.SUSPEND
-    supported = ("date", "zone")
+    supported = ("date", "zone", "tick_size")
     member = "itch"
 
     def batches(self) -> Generator[np.ndarray]:
@@ -53,12 +53,13 @@ class ItchFeed(Feed):
                     raise ConfigError(f"{self.path} is not a valid ITCH 5.0 file: {problem}") from None
                 for stock in decoder.stocks(len(self.instruments)):
                     names.add(name := stock.decode().rstrip())
-                    self.add_instrument(name, STOCK_TICK)
+                    self.add_instrument(name, self.tick_size)
                 self.messages, self.skipped["other_symbols"] = decoder.messages, decoder.unwanted
-                yield np.frombuffer(rows, MARKET_ROW)
+                yield self.in_ticks(np.frombuffer(rows, MARKET_ROW))
                 data = data[length:] + (more := file.read(READ_BYTES))
                 if not more:
                     break
         if data not in (b"", END_OF_SESSION):
             raise ConfigError(f"{self.path} is cut short within message {self.messages + 1:,}: download it again")
         self.check_symbols(names)
+        self.add_tick_notes()

@@ -4,10 +4,12 @@ from collections.abc import Generator
 
 import numpy as np
 
-from seriatim.dataset.importing.feed import STOCK_TICK, Feed
+from seriatim.dataset.importing.lobster_book import BookFile, find_book_file
 from seriatim.dataset.importing.lobster_file import HALT, read_messages
 from seriatim.dataset.importing.rows import BUY, MARKET_ROW, SELL, Action, Crossing
+from seriatim.dataset.importing.stock_feed import StockFeed
 from seriatim.dataset.times import SECOND_NS
+from seriatim.errors import ConfigError
 
 ACTIONS = np.array(
     [0, Action.ADD, Action.REDUCE, Action.DELETE, Action.EXECUTE, Action.HIDDEN_TRADE, Action.CROSS_TRADE, Action.HALT]
@@ -17,15 +19,34 @@ RESUME_PRICE = 1
 """The price of a halt message when trading resumes. It is -1 at the halt, and 0 when only quoting resumes."""
 
 
-class LobsterFeed(Feed):
+class LobsterFeed(StockFeed):
     """A LOBSTER feed: one day's changes to the best levels of one stock's book."""
 
     name = "lobster"
     crossing = Crossing.REMOVE_STALE
-    supported = ("date", "zone")
+    supported = ("date", "zone", "tick_size", "order_book", "no_order_book")
 
     def batches(self) -> Generator[np.ndarray]:
-        instrument = self.add_instrument(self.default_symbol(), STOCK_TICK)
+        if (book := self._book_file()) is None:
+            yield from map(self.in_ticks, self._messages())
+            self.notes.append("without its order book file, the book lacks what changed beyond the file's levels")
+        else:
+            for rows, depth in book.pair(self._messages()):
+                depth[:, ::2] = self.order_ticks(depth[:, ::2], rows["message"])
+                self.depth = depth
+                yield self.in_ticks(rows)
+            self.notes += [f"the book follows {book.path.name}, to level {book.levels}", *book.notes]
+        self.add_tick_notes()
+
+    def _book_file(self) -> BookFile | None:
+        if self.options.order_book is None:
+            return None if self.options.no_order_book else find_book_file(self.path, self.file_names[0])
+        if self.options.no_order_book:
+            raise ConfigError("--order-book and --no-order-book exclude each other: pass one of them")
+        return BookFile(self.options.order_book)
+
+    def _messages(self) -> Generator[np.ndarray]:
+        instrument = self.add_instrument(self.default_symbol(), self.tick_size)
         for numbers, lines in read_messages(self.path, self.on_open):
             rows = np.zeros(len(numbers), MARKET_ROW)
             # Only the fields of types 1 to 4 are validated.
@@ -33,7 +54,7 @@ class LobsterFeed(Feed):
             rows["message"], rows["instrument"] = lines, instrument
             rows["time_ns"] = np.rint(time * SECOND_NS).astype(np.int64) + self.new_york_midnight_ns()
             rows["order"], rows["quantity"], rows["price"] = order.clip(0), size.clip(0), price
-            rows["side"] = np.where(direction > 0, BUY, SELL)
+            rows["side"] = np.select((direction > 0, direction < 0), (BUY, SELL))
             rows["action"] = np.where(
                 (kind == HALT) & (price == RESUME_PRICE), Action.RESUME, ACTIONS[kind.astype(int)]
             )

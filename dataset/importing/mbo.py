@@ -3,11 +3,13 @@
 from abc import abstractmethod
 from collections.abc import Generator, Iterator
 from decimal import Decimal
+from pathlib import Path
 
 import numpy as np
 
-from seriatim.dataset.importing.feed import Feed
+from seriatim.dataset.importing.feed import Feed, ImportOptions
 from seriatim.dataset.importing.rows import ABSENT, BUY, MARKET_ROW, SELL, Action, Crossing
+from seriatim.dataset.importing.ticks import PriceGrid, set_prices
 from seriatim.errors import ConfigError
 
 MBO_FIELDS = {
@@ -56,6 +58,11 @@ class MboFeed(Feed):
     supported = ("tick_size",)
     passes = 2
 
+    def __init__(self, path: Path, options: ImportOptions) -> None:
+        super().__init__(path, options)
+        self.defined_ticks: dict[Book, int] = {}
+        """The tick of each book that the file defines."""
+
     @abstractmethod
     def records(self) -> Iterator[tuple[np.ndarray, np.ndarray]]:
         """Yield arrays of MBO records with their record numbers. Each call restarts the `messages` count."""
@@ -65,26 +72,34 @@ class MboFeed(Feed):
         """The symbol of an instrument id in the records just yielded. `day` counts days since 1970."""
 
     def batches(self) -> Generator[np.ndarray]:
-        divisors: dict[Book, int] = {}
+        grids: dict[Book, PriceGrid] = {}
         for records, _ in self.records():
-            books, indices = self._books(records)
-            is_order = np.isin(records["action"], list(b"AM")) & (records["price"] != UNDEFINED_PRICE)
-            found = np.zeros(len(books), np.int64)
-            np.gcd.at(found, indices[is_order], records["price"][is_order])
-            for book, divisor in zip(books, found.tolist(), strict=True):
-                divisors[book] = int(np.gcd(divisors.get(book, 0), divisor))
+            self._measure(records, grids)
             yield np.zeros(0, MARKET_ROW)
-        self.check_symbols({symbol for symbol, _ in divisors})
+        self.check_symbols({symbol for symbol, _ in grids})
         ids, ticks = {}, [1]
-        for book, divisor in divisors.items():
+        for book, grid in grids.items():
             if not self.options.symbol or book[0] in self.options.symbol:
-                tick_size = self._tick_size(book[0], divisor)
+                tick_size = self._tick_size(book, grid)
                 ids[book] = self.add_instrument(book[0], tick_size)
                 ticks.append(int(tick_size.scaleb(PRICE_DECIMALS)))
         for records, numbers in self.records():
             books, indices = self._books(records)
             instruments = np.array([ids.get(book, 0) for book in books], np.uint32)[indices]
             yield self._rows(records, numbers, instruments, np.array(ticks)[instruments])
+
+    def _measure(self, records: np.ndarray, grids: dict[Book, PriceGrid]) -> None:
+        """Add the records' prices to the grids of their books."""
+        books, indices = self._books(records)
+        found = [grids.get(book) or grids.setdefault(book, PriceGrid(PRICE_DECIMALS)) for book in books]
+        has_price = records["price"] != UNDEFINED_PRICE
+        # The cancel after a fill may have the fill's price.
+        is_order = np.isin(records["action"], list(b"AM"))
+        for is_wanted, add in ((is_order, PriceGrid.add_order), (~is_order, PriceGrid.add_trade)):
+            prices, positions = np.unique(records["price"][is_wanted & has_price], return_inverse=True)
+            pairs = np.unique(positions * len(books) + indices[is_wanted & has_price])
+            for index, price in zip((pairs % len(books)).tolist(), prices[pairs // len(books)].tolist(), strict=True):
+                add(found[index], price)
 
     def _books(self, records: np.ndarray) -> tuple[list[Book], np.ndarray]:
         """The distinct books, and each record's index into them. Instrument ids may change from day to day."""
@@ -93,14 +108,11 @@ class MboFeed(Feed):
         distinct, indices = np.unique(keys, return_inverse=True)
         return [(self.symbol_of(key & 0xFFFFFFFF, key >> 48), key >> 32 & 0xFFFF) for key in distinct.tolist()], indices
 
-    def _tick_size(self, symbol: str, divisor: int) -> Decimal:
-        """Return `--tick-size`, or else the smallest decimal place in use. `divisor` is the GCD of the prices."""
-        step = Decimal(divisor).scaleb(-PRICE_DECIMALS).normalize()
-        if (given := self.options.tick_size) is None:
-            return Decimal(1).scaleb(min(int(step.as_tuple().exponent), 0)) if divisor else Decimal("0.01")
-        if step % given or given.scaleb(PRICE_DECIMALS) % 1:
-            raise ConfigError(f"--tick-size {given} does not fit {symbol}, whose prices are multiples of {step:f}")
-        return given
+    def _tick_size(self, book: Book, grid: PriceGrid) -> Decimal:
+        if (given := self.options.tick_size) and (grid.step % given or given.scaleb(PRICE_DECIMALS) % 1):
+            problem = f"does not fit {book[0]}, whose prices are multiples of {grid.step:f}"
+            raise ConfigError(f"--tick-size {given} {problem}")
+        return self.choose_tick_size(book[0], grid, self.defined_ticks.get(book, 0))
 
     def _rows(self, records: np.ndarray, numbers: np.ndarray, instruments: np.ndarray, ticks: np.ndarray) -> np.ndarray:
         flags, price = records["flags"], records["price"]
@@ -115,8 +127,7 @@ class MboFeed(Feed):
         rows["time_ns"] = np.where(
             (flags & SNAPSHOT != 0) | (event_ns <= 0), records["ts_recv"].astype(np.int64), event_ns
         )
-        # Only a trade's price can lie between ticks. It becomes 0, which differs from every order's price.
-        rows["price"] = np.where(price == UNDEFINED_PRICE, ABSENT, np.where(price % ticks, 0, price // ticks))
+        set_prices(rows, np.where(price == UNDEFINED_PRICE, ABSENT, price), ticks)
         rows["quantity"] = records["size"]
         is_wanted = instruments != 0
         is_level = is_wanted & (flags & (TOP_OF_BOOK | PRICE_LEVEL) != 0)

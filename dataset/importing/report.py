@@ -8,7 +8,17 @@ from typing import Any
 import numpy as np
 
 from seriatim.dataset.importing.feed import Feed
-from seriatim.dataset.importing.rows import ABSENT, ADDS, DIFFERENCES, LEFT_OUT, Action, Finding
+from seriatim.dataset.importing.rows import (
+    ABSENT,
+    ADDS,
+    DIFFERENCES,
+    LEFT_OUT,
+    OFFSETS_PER_TICK,
+    REPORTED,
+    Action,
+    Crossing,
+    Finding,
+)
 from seriatim.dataset.times import SECOND_NS
 
 FindingCallback = Callable[[dict[str, Any]], None]
@@ -32,6 +42,11 @@ SKIPPED = {
     "conditional_orders": "rows of stop, pegged and auction-only orders",
     "below_lot_size": "fills and cancels that round to no lot",
 }
+WARNINGS = {
+    Finding.ESTIMATED_PRICE: "the file has no price for {:,} of its trades, so they got the preceding trade's",
+    Finding.BROKEN_TRADE: "{:,} of the busts name no recent trade, and are left out; try --symbol",
+}
+VOLUME_CAUSES = Finding.ROUNDED_QUANTITY, Finding.UNCONFIRMED_TRADE, Finding.OUT_OF_RANGE
 DERIVED = [Action.DELETE_REST, Action.EXPIRE]
 """The actions that have no message of their own."""
 EXECUTIONS = [finding for finding in Finding if finding <= Finding.EXECUTION_OF_UNKNOWN_ORDER]
@@ -65,12 +80,12 @@ class ImportReport:
             examples = self._examples[finding]
             examples += map(self._describe, found[: EXAMPLES_MAX - len(examples)])
         if self._on_finding is not None:
-            for row in rows[~np.isin(rows["finding"], (Finding.REPRODUCED, Finding.AUCTION_EXECUTION))]:
+            for row in rows[~np.isin(rows["finding"], (Finding.REPRODUCED, Finding.AUCTION_EXECUTION, Finding.BUSTED))]:
                 self._on_finding({"finding": Finding(row["finding"]).name.lower(), **self._describe(row)})
 
     def _describe(self, row: np.void) -> dict[str, Any]:
         terms = self._feed.instruments[row["instrument"] - 1] if row["instrument"] else None
-        price, quantity = int(row["price"]), int(row["quantity"])
+        price, quantity = int(row["price"]) + Decimal(int(row["price_offset"])) / OFFSETS_PER_TICK, int(row["quantity"])
         return {
             "message": int(row["message"]) or None,
             "time_ns": int(row["time_ns"]),
@@ -80,17 +95,18 @@ class ImportReport:
             "quantity": f"{quantity * terms.lot_size:f}" if terms and quantity != ABSENT else None,
         }
 
-    def as_dict(self) -> dict[str, Any]:
-        """The report as a JSON-serialisable dict."""
-        feed = self._feed
+    def as_dict(self, lots: list[tuple[int, int, int]]) -> dict[str, Any]:
+        """The report as a JSON-serialisable dict. `lots` has the native importer's volumes."""
+        feed, volume = self._feed, self._volume(lots)
         skipped = {
             name: {"count": count, "description": SKIPPED[name]} for name, count in feed.skipped.items() if count
         }
         notes = feed.notes
+        if volume["file"] is None and volume["journal"]:
+            notes = [*notes, "the file states no trades, so they are the engine's; --trades FILE gives the exchange's"]
         if self.adjustment_max_ns > SECOND_NS:
             seconds = f"{self.adjustment_max_ns / SECOND_NS:,.0f}"
             notes = [f"the file is not in time order: messages were timestamped up to {seconds} s late", *notes]
-        more = [f"and {len(notes) - NOTES_MAX:,} more"] * (len(notes) > NOTES_MAX)
         passed = int(self._actions.sum() - self._actions[DERIVED].sum())
         return {
             "format": feed.name,
@@ -106,8 +122,40 @@ class ImportReport:
             "times_adjusted": self.times_adjusted,
             "differences": self._findings(DIFFERENCES),
             "left_out": self._findings(LEFT_OUT) | skipped,
-            "notes": notes[:NOTES_MAX] + more,
+            "busts": self._counts[Finding.BUSTED],
+            "exchange_trades": feed.options.trades and self._exchange_trades(),
+            "volume": {name: None if value is None else _number(value) for name, value in volume.items()},
+            "warnings": _shortened(self._warnings(volume["file"], volume["journal"]) + feed.warnings),
+            "notes": _shortened(notes),
         }
+
+    def _volume(self, lots: list[tuple[int, int, int]]) -> dict[str, Decimal | None]:
+        feed = self._feed
+        sizes = [Decimal(1), *(terms.lot_size for terms in feed.instruments)]
+        stated, matched, reported = (
+            sum((each[column] * size for each, size in zip(lots, sizes, strict=False)), Decimal(0))
+            for column in range(3)
+        )
+        if feed.options.trades:
+            stated = feed.tape_quantity
+        elif feed.crossing == Crossing.MATCH and not self._actions[[Action.EXECUTE, Action.HIDDEN_TRADE]].any():
+            stated = None
+        return {"file": stated, "journal": matched + reported, "matched": matched, "reported": reported}
+
+    def _exchange_trades(self) -> dict[str, int | float]:
+        count = len(self._feed.tape)
+        reproduced = count - self._counts[Finding.TRADE_NOT_REPRODUCED]
+        return {"trades": count, "quantity": float(self._feed.tape_quantity), "reproduced": reproduced}
+
+    def _warnings(self, stated: Decimal | None, journaled: Decimal | None) -> list[str]:
+        warnings = [text.format(self._counts[finding]) for finding, text in WARNINGS.items() if self._counts[finding]]
+        if 2 * self._counts[Finding.TRADE_NOT_IN_FILE] > len(self._feed.tape):
+            warnings.append("many orders cross without a trade in --trades: check that file's period, times and ids")
+        if stated not in (None, journaled):
+            causes = " and ".join((DIFFERENCES | LEFT_OUT)[each] for each in VOLUME_CAUSES if self._counts[each])
+            text = f"the journal's volume is {journaled:,f}, but the file's is {stated:,f}"
+            warnings.insert(0, text + f"; there are {causes}" * bool(causes))
+        return warnings
 
     def _findings(self, descriptions: dict[Finding, str]) -> dict[str, Any]:
         return {
@@ -116,10 +164,15 @@ class ImportReport:
                 "description": description,
                 "quantity": _number(self._quantities[finding]),
                 "examples": self._examples[finding],
+                **({"reported": True} if finding in REPORTED else {}),
             }
             for finding, description in descriptions.items()
             if self._counts[finding]
         }
+
+
+def _shortened(lines: list[str]) -> list[str]:
+    return lines[:NOTES_MAX] + [f"and {len(lines) - NOTES_MAX:,} more"] * (len(lines) > NOTES_MAX)
 
 
 def _number(value: Decimal | int) -> int | float:

@@ -6,6 +6,8 @@ import numpy as np
 
 ABSENT = -(2**63)
 """Sentinel for a missing price or quantity."""
+OFFSETS_PER_TICK = 100
+"""A reported trade's price is exact to this fraction of a tick."""
 BUY, SELL = 1, 2
 OrderKey = tuple[int, int]
 """An instrument id and an order id."""
@@ -23,16 +25,8 @@ MARKET_ROW = np.dtype(
         ("side", "u1"),
         ("finding", "u1"),
         ("time_in_force", "u1"),
-    ]
-)
-TRADE_ROW = np.dtype(
-    [
-        ("time_ns", "<i8"),
-        ("buy_order", "<u8"),
-        ("sell_order", "<u8"),
-        ("price", "<i8"),
-        ("quantity", "<i8"),
-        ("instrument", "<u8"),
+        ("price_offset", "<i8"),
+        ("match_number", "<u8"),
     ]
 )
 
@@ -99,6 +93,9 @@ class Finding(IntEnum):
     ROUNDED_QUANTITY = auto()
     TRADE_NOT_REPRODUCED = auto()
     TRADE_NOT_IN_FILE = auto()
+    ESTIMATED_PRICE = auto()
+    UNSEEN_ORDER = auto()
+    BUSTED = auto()
 
 
 DIFFERENCES = {
@@ -113,15 +110,21 @@ DIFFERENCES = {
     Finding.UNCONFIRMED_TRADE: "orders that traded on entry without an execution in the file",
     Finding.ROUNDED_QUANTITY: "quantities rounded to the lot size",
     Finding.REUSED_ID: "new orders with the id of a live one",
-    Finding.TRADE_NOT_REPRODUCED: "trades of the exchange that we did not make",
-    Finding.TRADE_NOT_IN_FILE: "trades of ours that the exchange did not make",
+    Finding.TRADE_NOT_REPRODUCED: "trades taken from the file of trades",
+    Finding.TRADE_NOT_IN_FILE: "matches prevented, because the file of trades lacks them",
+    Finding.ESTIMATED_PRICE: "trades without a price, which got the last one",
+    Finding.UNSEEN_ORDER: "orders entered from the order book file",
 }
-LEFT_OUT = {
+REPORTED = {
     Finding.EXECUTION_OF_UNKNOWN_ORDER: "executions of orders that are not in the book",
-    Finding.UNKNOWN_ORDER: "changes to orders that are not in the book",
     Finding.HIDDEN_TRADE: "trades without a visible order",
     Finding.CROSS_TRADE: "auction trades",
-    Finding.BROKEN_TRADE: "busts of trades",
+}
+"""The messages that are left out of the book, and journaled as reported trades."""
+LEFT_OUT = {
+    **REPORTED,
+    Finding.UNKNOWN_ORDER: "changes to orders that are not in the book",
+    Finding.BROKEN_TRADE: "busts of trades that are unknown or too old",
     Finding.OUT_OF_RANGE: "prices or quantities outside 1 to 10^12 ticks or lots",
     Finding.CANCELLED_ON_ENTRY: "crossing orders that were removed at once, untraded",
     Finding.REJECTED: "orders that the engine rejected",

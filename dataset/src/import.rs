@@ -1,10 +1,14 @@
 //! Turns an exchange's market data into the blocks of a journal. Readers of each format produce [`row::MarketRow`]s,
 //! and [`importer::Importer`] turns these into the commands that keep the engine's book equal to the exchange's.
 
+mod depth;
 mod executions;
 pub mod importer;
 pub mod itch;
 pub mod log_builder;
 mod order_ids;
+pub mod reported_trades;
 pub mod row;
 mod stale_orders;
+mod tape;
+mod trade_sides;

@@ -47,7 +47,7 @@ class Imported:
         self.report = import_file(save(folder, content), self.journal, *options)
         self.engine = ReferenceEngine()
         self.trades: list[tuple[int, str, Decimal, Decimal]] = []
-        """Time, symbol, price and quantity."""
+        """Time, symbol, price and quantity of the matched trades."""
         self.makers: list[int] = []
         with JournalReader(self.journal) as reader:
             for block in reader:
@@ -60,7 +60,7 @@ class Imported:
             return
         for event in self.engine.execute_bytes(session, command[40:], time_ns):
             assert not isinstance(event, Rejected), event
-            if isinstance(event, Filled):
+            if isinstance(event, Filled) and event.contra is not None:
                 terms = self.engine.instrument(event.instrument)
                 assert terms is not None
                 self.trades.append(

@@ -149,7 +149,7 @@ def test_times_of_day_need_a_date_and_follow_daylight_saving_time(tmp_path: Path
         (b"hello\n", (), "column for the time"),
         (b"5859400,200,5853300,18\n", (), "LOBSTER order book"),
         (b"time,id,side,price,size\n", (), "0 messages"),
-        (b"1,1,1,5,100,1\n", ("--tick-size", "0.01"), "--tick-size does not apply"),
+        (b"1,1,1,5,100,1\n", ("--lot-size", "1"), "--lot-size does not apply"),
         (gzip.compress(as_lobster(random_day(1, 500)))[:-20], (), "truncated compressed file"),
         (as_itch(random_day(1, 50))[:-3], (), "within message 52"),
         (as_dbn(random_day(1, 1))[:-3], (), "within record 1"),
@@ -300,14 +300,10 @@ def test_the_aapl_hour_has_the_exchanges_best_prices_at_a_quarter_past_ten(tmp_p
 
 @pytest.mark.system
 @needs_data
-def test_the_samples_of_itch_dbn_and_bitstamp_are_read_whole(tmp_path: Path):
+def test_the_samples_of_itch_and_dbn_are_read_whole(tmp_path: Path):
     report = import_file(DATA / "itch/ex20101224.TEST_ITCH_50.gz", tmp_path / "itch")
     counts = [report[name] for name in ("messages", "adds", "executions", "executed_quantity", "hidden_trades")]
     assert counts == [12_012, 5_000, 198, 61_798, 5_000]
     for version in ("v1", "v3"):
         report = import_file(DATA / f"dbn/test_data.mbo.{version}.dbn.zst", tmp_path / version)
         assert (report["cancels"], report["instruments"][0]["symbol"]) == (2, "ESH1")
-    report = import_file(DATA / "bitstamp/orders.csv.gz", tmp_path / "btc", "--trades", DATA / "bitstamp/trades.csv")
-    trades = report["exchange_trades"]
-    assert (report["messages"], trades["trades"], trades["quantity"]) == (314_057, 284, 15.02983915)
-    assert trades["reproduced"] == 284 - report["differences"]["trade_not_reproduced"]["count"] > 200

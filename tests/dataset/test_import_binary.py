@@ -36,8 +36,8 @@ def test_crossed_itch_orders_do_not_match_during_a_halt(tmp_path: Path):
     imported = Imported(tmp_path, halt + quoting + orders + trading + cross + total + at_better_price)
     phases = [phase_at(imported, OPEN_NS + at) for at in range(3)]
     assert phases == [TradingPhase.HALT, TradingPhase.PRE_OPEN, TradingPhase.CONTINUOUS]
-    assert (imported.orders(BUY), imported.orders(SELL), imported.makers) == ([(1, 102, 2)], [], [1])
-    assert imported.findings == {"other_price": 1, "cross_trade": 1, "broken_trade": 1}
+    assert (imported.orders(BUY), imported.orders(SELL), imported.makers) == ([(1, 102, 2)], [], [])
+    assert imported.findings == {"other_price": 1, "cross_trade": 1}
 
 
 def test_itch_orders_that_cross_or_trade_through_invent_no_trade(tmp_path: Path):
@@ -110,7 +110,7 @@ def test_dbn_self_match_cancels_are_applied_before_the_rest_of_their_event(tmp_p
     assert (imported.orders(BUY), imported.orders(SELL)) == ([(5, Decimal("1.02"), 1)], [])
 
 
-def test_dbn_auction_fills_create_no_trades(tmp_path: Path):
+def test_dbn_auction_fills_are_not_matched(tmp_path: Path):
     book = event(0, ("A", "B", 1, 102, 5), ("A", "A", 2, 100, 3))
     cme = event(
         1,

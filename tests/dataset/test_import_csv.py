@@ -93,8 +93,8 @@ def test_arriving_orders_are_matched_once_and_compared_with_the_exchanges_trades
     ]
     trades = "time,price,amount,buy_order_id,sell_order_id\n3,10,2,e,a\n3,11,3,e,b\n5,12,2,f,g\n"
     imported = Imported(tmp_path, HEADER + "\n".join(rows), "--trades", save(tmp_path, trades, "trades.csv"))
-    assert [trade[2:] for trade in imported.trades] == [(10, 2), (11, 3), (12, 1), (12, 1)]
-    assert ([order[1:] for order in imported.orders(BUY)], imported.orders(SELL)) == ([(12, 3)], [])
+    assert [trade[2:] for trade in imported.trades] == [(10, 2), (11, 3), (12, 2)]
+    assert ([order[1:] for order in imported.orders(BUY)], imported.orders(SELL)) == ([(12, 3), (12, 1)], [])
     assert imported.report["exchange_trades"] == {"trades": 3, "quantity": 7, "reproduced": 2}
     expected = {"trade_not_reproduced": 1, "trade_not_in_file": 2, "out_of_range": 1, "cancelled_on_entry": 1}
     assert imported.findings == expected

@@ -49,6 +49,8 @@ def check_history(folder: Path, rng: random.Random, convention: str) -> None:
     is_rounded = "rounded_quantity" in imported.findings
     if is_rounded:
         assert max(event.order.total for event in history.events) > lot_size * 10**11, "a finer lot size fits"
+    assert imported.report["volume"]["reported"] == 0
+    assert is_rounded or not imported.report["warnings"]
     tolerance = 5 * lot_size * is_rounded
     trades = [(maker, *trade[2:]) for maker, trade in zip(imported.makers, imported.trades, strict=True)]
     check_same(trades, [] if convention == "kraken" else history.trades, tolerance)

@@ -28,6 +28,7 @@ CONTENTS = {
     "replaces": "replaces",
     "clears": "books cleared",
     "halts": "halts",
+    "busts": "trades busted",
     "hidden_trades": "hidden trades",
     "auction_executions": "executions in auctions",
     "executions": "executions",
@@ -86,7 +87,7 @@ def _columns(_context: click.Context, _parameter: click.Parameter, pairs: tuple[
     "--tick-size",
     callback=_size,
     metavar="SIZE",
-    help="Tick size, for DBN and CSV. [default: the finest decimal place in FILE]",
+    help="Tick size. [default: the one that FILE implies; 0.0001 for LOBSTER and ITCH]",
 )
 @option(
     "--lot-size",
@@ -101,9 +102,9 @@ def _columns(_context: click.Context, _parameter: click.Parameter, pairs: tuple[
     metavar="FIELD=NAME",
     help="CSV column of a field, such as time, id, action, status or price; FIELD= reads none. Repeatable.",
 )
-@option(
-    "--trades", type=FILE, help="CSV file of the exchange's trades, to compare with those from the imported orders."
-)
+@option("--trades", type=FILE, help="CSV file of the exchange's trades, which become the journal's.")
+@option("--order-book", type=FILE, help="LOBSTER's order book file. [default: the one beside FILE, or in its archive]")
+@option("--no-order-book", is_flag=True, help="Ignore LOBSTER's order book file.")
 @option(
     "--findings",
     type=NonEmptyPath(dir_okay=False),
@@ -168,23 +169,32 @@ def _print_report(file: Path, report: dict[str, Any]) -> None:
     if report["executions"]:
         contents["executions that our matching reproduces"] = report["executions_reproduced"]
     if trades := report["exchange_trades"]:
-        contents |= {"trades of the exchange": trades["trades"], "traded quantity": trades["quantity"]}
+        contents["trades of the exchange"] = trades["trades"]
         contents["trades that our matching reproduces"] = trades["reproduced"]
+    if (volume := report["volume"])["file"] is not None:
+        contents["volume"] = volume["file"]
     _print_counts(f"{file.name} ({report['format']})", contents)
-    for name, title in (("differences", "Where our matching differs"), ("left_out", "Left out")):
-        if report[name]:
+    for title, findings in (
+        ("Where our matching differs", report["differences"].values()),
+        ("Reported, not matched", [each for each in report["left_out"].values() if "reported" in each]),
+        ("Left out", [each for each in report["left_out"].values() if "reported" not in each]),
+    ):
+        if findings:
             table = plain_table(title, "count", "first message")
-            for finding in report[name].values():
+            for finding in findings:
                 first = next((example["message"] for example in finding.get("examples", ())), None)
                 table.add_row(finding["description"], f"{finding['count']:,}", f"{first:,}" if first else "")
             console.print(table)
     counts = {name.replace("_", " "): report[name] for name in ("commands", "trades", "live_orders", "snapshots")}
+    counts |= {"volume": volume["journal"], "matched volume": volume["matched"], "reported volume": volume["reported"]}
     _print_counts(f"Journal {report['journal']}", {"instruments": len(report["instruments"]), **counts})
     print_line(f"From {format_time(report['first_time_ns'])} to {format_time(report['last_time_ns'])}")
     for terms in report["instruments"][:INSTRUMENTS_SHOWN]:
         print_line("Instrument {id} is {symbol}, with tick size {tick_size} and lot size {lot_size}".format(**terms))
     for note in report["notes"]:
         print_line(f"Note: {note}")
+    for warning in report["warnings"]:
+        print_line(f"Warning: {warning}")
 
 
 def _print_counts(title: str, counts: dict[str, int | float]) -> None:

@@ -1,86 +1,167 @@
 //! Turns the executions of resting orders into trades, and compares the exchange's priority with the engine's.
 
-use super::importer::{Crossing, Importer, leaves, opposite, price_of};
+use super::importer::{Crossing, Importer, leaves, opposite, price_of, side_of};
 use super::log_builder::{BOOK_SESSION, TAKER_SESSION};
 use super::order_ids::End;
-use super::row::{ABSENT, Finding, MarketRow};
+use super::row::{ABSENT, Action, Finding, MarketRow};
 use engine::LiveOrder;
-use engine::command::{Command, NewOrder, OrdType, ReplaceOrder, TimeInForce, TradingPhase};
+use engine::command::{Command, NewOrder, OrdType, ReplaceOrder, Side, TimeInForce, TradeKind, TradingPhase};
+
+/// Longest time by which other instruments' messages may run ahead of the fills of a trade.
+const FILL_DELAY_MAX_NS: i64 = 1_000_000;
+
+/// A trade whose fills may still arrive.
+#[derive(Clone, Copy)]
+pub struct OpenTrade {
+    row: MarketRow,
+    /// The lots that no fill has matched, and their kind.
+    rest: i64,
+    kind: TradeKind,
+}
 
 impl Importer {
+    /// Imports an execution, which is both a trade and a change of its order.
     pub(super) fn execute(&mut self, row: &MarketRow) {
-        let key = self.key(row);
-        // A fill between rounded orders can be a few lots below its report, which must not trade a second time.
-        let lots_min = if self.has_rounding { row.quantity - row.quantity / 2 } else { row.quantity };
-        if row.quantity > 0 && self.unreported.get(key).is_some_and(|fills| fills.lots >= lots_min) {
-            self.unreported.confirm(key, row.quantity);
-            self.note_end(row, End::Done);
-            return self.report(row, Finding::Reproduced);
-        }
-        let Some(order) = self.live(key) else {
-            let is_hidden = row.order == 0 && self.crossing == Crossing::Match;
-            return self.report(row, if is_hidden { Finding::HiddenTrade } else { Finding::ExecutionOfUnknownOrder });
+        let confirmed = self.confirm_fills(row);
+        let rest = MarketRow { quantity: row.quantity.max(0) - confirmed, ..*row };
+        let finding = match self.live(self.key(row)) {
+            _ if confirmed > 0 && rest.quantity == 0 => Finding::Reproduced,
+            Some(_) if self.tape.is_given() => {
+                self.report_execution(row, rest.quantity);
+                Finding::TradeNotInFile
+            }
+            Some(order) => self.execute_live(&rest, &order),
+            None if confirmed > 0 => self.trade_unmatched(&rest, 0, Finding::AboveOpenQuantity),
+            None if row.order == 0 && self.crossing == Crossing::Match => {
+                self.trade_unmatched(row, 0, Finding::HiddenTrade)
+            }
+            None => {
+                let known = self.absent_prices.get((row.instrument, row.order)).filter(|_| row.price == ABSENT);
+                let row = MarketRow { price: known.unwrap_or(row.price), ..*row };
+                self.trade_unmatched(&row, 0, Finding::ExecutionOfUnknownOrder)
+            }
         };
-        if self.trade(row, &order) == 0 {
-            self.reduce_or_cancel(&order, row.quantity);
+        self.report(row, finding);
+        if !matches!(finding, Finding::HiddenTrade | Finding::ExecutionOfUnknownOrder) {
+            self.note_end(row, End::Done);
         }
-        self.note_end(row, End::Done);
+    }
+
+    fn execute_live(&mut self, row: &MarketRow, order: &LiveOrder) -> Finding {
+        let price = if row.price == ABSENT { price_of(order) } else { row.price };
+        let row = &MarketRow { price, side: order.side.into(), ..*row };
+        if row.quantity > leaves(order) {
+            self.absent_prices.set((row.instrument, row.order), price_of(order));
+        }
+        let has_both_sides = self.crossing == Crossing::Match;
+        let is_auction = has_both_sides && self.sides.at(row).is_auction;
+        let (matched, finding) = if is_auction { (0, Finding::WhileNotMatching) } else { self.trade(row, order) };
+        if has_both_sides && finding == Finding::WhileNotMatching {
+            self.sides.at(row).is_auction = true;
+        }
+        self.report_execution(row, row.quantity - matched);
+        self.trade_unmatched(row, matched, finding)
+    }
+
+    /// Counts a message's trade, and journals the lots beyond the `matched` ones. Returns the finding for the report.
+    pub(super) fn trade_unmatched(&mut self, row: &MarketRow, matched: i64, finding: Finding) -> Finding {
+        if self.tape.is_given() {
+            return finding;
+        }
+        let lots = if self.crossing == Crossing::Match { self.new_lots(row, matched) } else { row.quantity };
+        self.count_volume(row, lots);
+        let aggressor = if side_of(row) == Side::NullVal { Side::NullVal } else { opposite(side_of(row)) };
+        let (kind, aggressor) = match finding {
+            Finding::CrossTrade => (TradeKind::Auction, Side::NullVal),
+            Finding::WhileNotMatching if self.crossing == Crossing::Match => (TradeKind::Auction, Side::NullVal),
+            // A file of order events does not say whether the row is that of the resting order.
+            _ if self.crossing == Crossing::Match && matched == 0 => (kind_of(finding), Side::NullVal),
+            _ => (kind_of(finding), aggressor),
+        };
+        if self.report_trade(row, lots - matched, kind, aggressor) { finding } else { Finding::OutOfRange }
+    }
+
+    /// Imports a trade whose fills follow. It alone states the price and the volume.
+    pub(super) fn open_trade(&mut self, row: &MarketRow) {
+        self.count_volume(row, row.quantity);
+        self.open_trades.insert(row.instrument, OpenTrade { row: *row, rest: row.quantity, kind: TradeKind::Hidden });
     }
 
     pub(super) fn fill(&mut self, row: &MarketRow) {
-        let key = self.key(row);
-        let order = self.live(key);
+        let matched = self.match_fill(row);
+        let lots = matched + self.report_execution(row, row.quantity - matched);
+        if lots > 0 {
+            self.unreported.add(self.key(row), lots, row.price);
+        }
+    }
+
+    /// Matches a fill as a part of the open trade, if possible. Returns the lots matched.
+    fn match_fill(&mut self, row: &MarketRow) -> i64 {
+        let order = self.live(self.key(row));
         let is_matching = self.log.engine().phase(row.instrument) == Some(TradingPhase::Continuous);
-        let Some((trade, finding)) = self.open_trades.get_mut(&row.instrument) else {
+        let Some(&OpenTrade { row: trade, rest, kind }) = self.open_trades.get(&row.instrument) else {
             // Nasdaq's non-printable executions have no trade, because the total of their auction includes them.
-            return self.report(row, Finding::AuctionExecution);
+            self.report(row, Finding::AuctionExecution);
+            return 0;
         };
-        let rests_at_price = order.is_some_and(|order| price_of(&order) == row.price);
-        if trade.side == 0 && (!is_matching || (order.is_some() && !rests_at_price)) {
-            *finding = Some(Finding::CrossTrade);
-            return self.report(row, Finding::AuctionExecution);
-        }
-        // CME also reports the fill of an aggressor that was resting before it was modified.
-        if (trade.order == row.order || trade.side == row.side) && !rests_at_price && trade.side != 0 {
-            return;
-        }
-        *finding = None;
-        let Some(order) = order else { return self.report(row, Finding::ExecutionOfUnknownOrder) };
-        let traded = self.trade(row, &order);
-        if traded > 0 {
-            self.unreported.add(key, traded, price_of(&order));
+        let rests_at_price = order.is_some_and(|order| row.is_at(price_of(&order)));
+        let is_auction = trade.side == 0 && (!is_matching || (order.is_some() && !rests_at_price));
+        let (matched, finding) = match order {
+            _ if is_auction || kind == TradeKind::Auction => (0, Finding::AuctionExecution),
+            // CME also reports the fill of an aggressor that was resting before it was modified.
+            _ if (trade.order == row.order || trade.side == row.side) && !rests_at_price && trade.side != 0 => {
+                return 0;
+            }
+            None => (0, Finding::ExecutionOfUnknownOrder),
+            Some(_) if rest == 0 => (0, Finding::AuctionExecution),
+            Some(order) => self.trade(&MarketRow { quantity: row.quantity.min(rest), ..trade }, &order),
+        };
+        self.report(row, finding);
+        let kind = if matched == row.quantity || rest == 0 { kind } else { kind_of(finding) };
+        self.open_trades.insert(row.instrument, OpenTrade { row: trade, rest: rest - matched, kind });
+        matched
+    }
+
+    /// Journals the unmatched lots of the open trades that no fill can follow after `next`; of all, at the end.
+    pub(super) fn close_trades(&mut self, next: Option<&MarketRow>) {
+        let is_over = |trade: &&OpenTrade| {
+            next.is_none_or(|next| match next.instrument == trade.row.instrument {
+                true => next.time_ns != trade.row.time_ns || next.action == Action::Trade as u8,
+                false => next.time_ns - trade.row.time_ns > FILL_DELAY_MAX_NS,
+            })
+        };
+        while let Some(&OpenTrade { row, rest, kind }) = self.open_trades.values().find(is_over) {
+            self.open_trades.remove(&row.instrument);
+            match (self.report_trade(&row, rest, kind, side_of(&row)), kind) {
+                (false, _) => self.report(&row, Finding::OutOfRange),
+                (true, TradeKind::Auction) => self.report(&row, Finding::CrossTrade),
+                (true, TradeKind::Hidden) if rest == row.quantity => self.report(&row, Finding::HiddenTrade),
+                _ => {}
+            }
         }
     }
 
-    /// Reports an instrument's last trade, unless its fills were reported instead.
-    pub(super) fn close_trade(&mut self, instrument: u32) {
-        if let Some((trade, Some(finding))) = self.open_trades.remove(&instrument) {
-            self.report(&trade, finding);
-        }
-    }
-
-    /// If possible, sends an aggressor that fills this order and no other. Returns the lots traded.
-    fn trade(&mut self, row: &MarketRow, order: &LiveOrder) -> i64 {
+    /// If possible, sends an aggressor that fills this order and no other. Returns the lots traded, and the finding.
+    pub(super) fn trade(&mut self, row: &MarketRow, order: &LiveOrder) -> (i64, Finding) {
         let (instrument, side, price) = (row.instrument, order.side, price_of(order));
-        let is_at_order_price = row.price == ABSENT || row.price == price;
-        if is_at_order_price && row.quantity > 0 && !self.halted.contains(&instrument) {
+        let is_at_order_price = row.price == ABSENT || row.is_at(price);
+        if is_at_order_price && row.quantity > 0 && !self.halted.contains(&instrument) && !self.depth.is_given {
             self.make_way(row, order);
         }
         if self.log.engine().phase(instrument) != Some(TradingPhase::Continuous) {
-            self.report(row, Finding::WhileNotMatching);
-            return 0;
+            return (0, Finding::WhileNotMatching);
         }
         if row.quantity < 1 || self.best(instrument, side) != Some(price) {
-            self.report(row, if row.quantity < 1 { Finding::OutOfRange } else { Finding::BetterPriceOpen });
-            return 0;
+            return (0, if row.quantity < 1 { Finding::OutOfRange } else { Finding::BetterPriceOpen });
+        }
+        if !is_at_order_price {
+            return (0, Finding::OtherPrice);
         }
         let finding = match self.move_to_front(order) {
             true => Finding::OtherOrderFirst,
-            false if !is_at_order_price => Finding::OtherPrice,
             false if row.quantity > leaves(order) => Finding::AboveOpenQuantity,
             false => Finding::Reproduced,
         };
-        self.report(row, finding);
         self.last_taker += 1;
         let taker = NewOrder {
             cl_ord_id: self.last_taker,
@@ -92,8 +173,11 @@ impl Importer {
             ord_type: OrdType::Limit,
             time_in_force: TimeInForce::ImmediateOrCancel,
         };
-        self.log.order_command(TAKER_SESSION, &Command::New(taker));
-        taker.quantity
+        if !self.log.order_command(TAKER_SESSION, &Command::New(taker)) {
+            return (0, Finding::WhileNotMatching);
+        }
+        self.note_match_number(row, taker.quantity);
+        (taker.quantity, finding)
     }
 
     /// Moves the orders ahead of this one to the end of their queue. Returns false if there are none.
@@ -111,5 +195,15 @@ impl Importer {
             }
         }
         !ahead.is_empty()
+    }
+}
+
+/// Returns the kind of the lots that an execution with this finding leaves unmatched.
+fn kind_of(finding: Finding) -> TradeKind {
+    match finding {
+        Finding::HiddenTrade => TradeKind::Hidden,
+        Finding::AboveOpenQuantity | Finding::OtherOrderFirst => TradeKind::Iceberg,
+        Finding::AuctionExecution => TradeKind::Auction,
+        _ => TradeKind::Other,
     }
 }

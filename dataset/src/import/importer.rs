@@ -1,11 +1,17 @@
 //! Turns market data messages into commands. The importer keeps no book of its own; it reads the engine's.
 
+use super::depth::Depth;
+use super::executions::OpenTrade;
 use super::log_builder::{BOOK_SESSION, LogBuilder};
 use super::order_ids::{Aliases, End, OrderKey, RecentOrders, Unreported, UnreportedFills};
-use super::row::{ABSENT, Action, Finding, MarketRow, TradeRow};
+use super::reported_trades::Volume;
+use super::row::{ABSENT, Action, Finding, MarketRow};
+use super::tape::Tape;
+use super::trade_sides::TradeSides;
 use engine::LiveOrder;
 use engine::command::{
-    CancelOrder, Command, Instrument, NewOrder, OrdType, ReduceOrder, ReplaceOrder, Side, TimeInForce, TradingPhase,
+    CancelOrder, Command, Instrument, NewOrder, OrdType, ReduceOrder, ReplaceOrder, Side, TimeInForce, TradeKind,
+    TradingPhase,
 };
 use engine::event::Event;
 use engine::index::Secret;
@@ -27,7 +33,7 @@ pub enum Crossing {
 
 /// Maximum messages with one timestamp that are reordered together. Only a snapshot of a book has more.
 const EVENT_ROWS_MAX: usize = 1 << 16;
-/// Messages that are read ahead under [`Crossing::Match`], to see what became of a crossing order.
+/// Messages that are read ahead to see what became of a crossing order, or of a level that comes into view.
 const LOOKAHEAD_ROWS: usize = 1 << 12;
 
 /// The output since it was last taken.
@@ -37,8 +43,6 @@ pub struct Output {
     pub blocks: Vec<Vec<u8>>,
     /// The messages with a [`Finding`].
     pub findings: Vec<MarketRow>,
-    /// The trades under [`Crossing::Match`].
-    pub trades: Vec<TradeRow>,
     /// Number of out-of-order messages whose time was raised to that of the preceding one.
     pub times_adjusted: u64,
     /// The largest of those adjustments.
@@ -58,8 +62,19 @@ pub struct Importer {
     /// The orders that have ended under [`Crossing::Match`], by their id in the file.
     ended: RecentOrders<End>,
     pub(super) unreported: UnreportedFills,
-    /// By instrument: the last [`Action::Trade`], whose fills may still arrive, and the finding to report if none does.
-    pub(super) open_trades: BTreeMap<u32, (MarketRow, Option<Finding>)>,
+    /// The part of `unreported` that orders traded on arrival.
+    pub(super) unreported_as_taker: UnreportedFills,
+    /// The prices of orders that are not in the book, for their executions.
+    pub(super) absent_prices: RecentOrders<i64>,
+    /// By instrument: the last [`Action::Trade`].
+    pub(super) open_trades: BTreeMap<u32, OpenTrade>,
+    /// By instrument: the trades without a price that came before any price.
+    pub(super) unpriced: BTreeMap<u32, Vec<(MarketRow, TradeKind)>>,
+    /// Instrument and match number, trade id, and lots of the trades that can be busted.
+    pub(super) recent_trades: VecDeque<((u32, u64), u64, i64)>,
+    pub(super) sides: TradeSides,
+    pub(super) tape: Tape,
+    pub(super) depth: Depth,
     /// The messages that have not been imported yet. Under [`Crossing::Suspend`], they have one timestamp.
     pub(super) pending: VecDeque<MarketRow>,
     has_executions: bool,
@@ -79,7 +94,14 @@ impl Importer {
             halted: BTreeSet::new(),
             aliases: Aliases::default(),
             unreported: UnreportedFills::default(),
+            unreported_as_taker: UnreportedFills::default(),
+            absent_prices: RecentOrders::default(),
             open_trades: BTreeMap::new(),
+            unpriced: BTreeMap::new(),
+            recent_trades: VecDeque::new(),
+            sides: TradeSides::default(),
+            tape: Tape::default(),
+            depth: Depth::default(),
             stale: RecentOrders::default(),
             ended: RecentOrders::default(),
             pending: VecDeque::new(),
@@ -99,6 +121,7 @@ impl Importer {
     /// Imports the next message, possibly together with later ones.
     pub fn apply(&mut self, row: &MarketRow) {
         match self.crossing {
+            Crossing::RemoveStale if self.depth.is_given => self.import_pending(LOOKAHEAD_ROWS),
             Crossing::RemoveStale => return self.import(row),
             Crossing::Match => {
                 self.has_executions |= row.action == Action::Execute as u8;
@@ -120,7 +143,7 @@ impl Importer {
     fn import_pending(&mut self, kept: usize) {
         while self.pending.len() > kept {
             let row = self.pending.pop_front().expect("a message is pending");
-            self.import(&row);
+            self.import_with_depth(&row);
         }
     }
 
@@ -144,24 +167,32 @@ impl Importer {
         self.import_pending(0);
     }
 
-    fn import(&mut self, row: &MarketRow) {
-        let Some(action) = Action::of(row.action) else { return };
-        let is_later = |(trade, _): &(MarketRow, _)| trade.time_ns != row.time_ns;
-        if action == Action::Trade || self.open_trades.get(&row.instrument).is_some_and(is_later) {
-            self.close_trade(row.instrument);
-        }
+    /// Moves the log to a message's time, and defines its instrument. Returns by how much the message is late.
+    pub(super) fn advance(&mut self, row: &MarketRow) -> i64 {
         let adjustment_ns = self.log.advance(row.time_ns);
-        self.output.times_adjusted += u64::from(adjustment_ns > 0);
-        self.output.adjustment_max_ns = self.output.adjustment_max_ns.max(adjustment_ns);
         if let Some(terms) = self.declared.remove(&row.instrument) {
             self.log.define(&terms);
         }
+        adjustment_ns
+    }
+
+    pub(super) fn import(&mut self, row: &MarketRow) {
+        let Some(action) = Action::of(row.action) else { return };
+        self.close_trades(Some(row));
+        if self.tape.is_given() {
+            self.follow_tape(row, action);
+        }
+        let adjustment_ns = self.advance(row);
+        self.output.times_adjusted += u64::from(adjustment_ns > 0);
+        self.output.adjustment_max_ns = self.output.adjustment_max_ns.max(adjustment_ns);
         if self.restore(row, action) {
             return;
         }
         match action {
             Action::Add | Action::AddUntraded => self.add(row, side_of(row)),
-            Action::Reduce | Action::CrossExecution => self.reduce(row),
+            Action::Reduce => self.reduce(row),
+            Action::CrossExecution if self.live(self.key(row)).is_none() => self.report(row, Finding::UnknownOrder),
+            Action::CrossExecution => _ = self.report_execution(row, row.quantity),
             Action::Delete | Action::Reject => self.delete(row),
             Action::DeleteRest => self.live(self.key(row)).iter().for_each(|order| self.cancel(order.cl_ord_id)),
             Action::Expire => self.live(self.key(row)).iter().for_each(|order| self.cancel_stale(row, order)),
@@ -169,10 +200,13 @@ impl Importer {
             Action::Replace => self.replace(row),
             Action::Execute => self.execute(row),
             Action::Fill => self.fill(row),
-            Action::Trade => _ = self.open_trades.insert(row.instrument, (*row, Some(Finding::HiddenTrade))),
-            Action::HiddenTrade => self.report(row, Finding::HiddenTrade),
-            Action::CrossTrade => self.report(row, Finding::CrossTrade),
-            Action::BrokenTrade => self.report(row, Finding::BrokenTrade),
+            Action::Trade => self.open_trade(row),
+            Action::HiddenTrade | Action::CrossTrade => {
+                let finding = if action == Action::CrossTrade { Finding::CrossTrade } else { Finding::HiddenTrade };
+                let finding = self.trade_unmatched(row, 0, finding);
+                self.report(row, finding);
+            }
+            Action::BrokenTrade => self.break_trade(row),
             Action::Clear => self.clear(row.instrument),
             Action::Halt if self.halted.insert(row.instrument) => {
                 self.log.set_phase(row.instrument, TradingPhase::Halt)
@@ -181,6 +215,12 @@ impl Importer {
             Action::Halt | Action::List => {}
         }
         self.resume_if_possible(row.instrument);
+        self.report_unpriced(row);
+    }
+
+    /// Returns the volumes so far, by instrument id.
+    pub fn volumes(&self) -> &[Volume] {
+        &self.log.volumes
     }
 
     /// Returns the state after the last command.
@@ -199,9 +239,8 @@ impl Importer {
             self.import_event();
         }
         self.import_pending(0);
-        while let Some(&instrument) = self.open_trades.keys().next() {
-            self.close_trade(instrument);
-        }
+        self.close_trades(None);
+        self.play_tape(None, |_, _| true);
         self.log.close();
     }
 
@@ -227,6 +266,7 @@ impl Importer {
     fn claim_id(&mut self, row: &MarketRow) -> u64 {
         let key = self.key(row);
         self.unreported.remove(key);
+        self.unreported_as_taker.remove(key);
         if self.live(key).is_some() {
             self.report(row, Finding::ReusedId);
             self.cancel(key.1);
@@ -256,18 +296,28 @@ impl Importer {
             self.note_end(row, End::Done);
             return self.report(row, Finding::CancelledOnEntry);
         }
+        if may_trade && self.has_executions && !self.tape.is_given() && self.yield_to_executions(row, side) {
+            return;
+        }
         let time_in_force = match TimeInForce::from(row.time_in_force) {
             immediate @ (TimeInForce::ImmediateOrCancel | TimeInForce::FillOrKill) => immediate,
             _ if is_market => TimeInForce::ImmediateOrCancel,
             _ => TimeInForce::GoodTillCancel,
         };
-        if time_in_force == TimeInForce::GoodTillCancel {
+        let (may_rest, mut quantity) = (time_in_force == TimeInForce::GoodTillCancel, row.quantity);
+        if may_trade && self.tape.is_given() && !self.claim_trades(row, side) {
+            quantity = self.trade_as_on_tape(row, side, may_rest);
+            if quantity == 0 {
+                return;
+            }
+        }
+        if may_rest {
             self.prepare_book(row, side);
         } else {
             self.note_end(row, End::Done);
         }
         let (price, ord_type) = if is_market { (None, OrdType::Market) } else { (Some(row.price), OrdType::Limit) };
-        let (quantity, instrument) = (row.quantity, row.instrument);
+        let instrument = row.instrument;
         let order = NewOrder { cl_ord_id, price, quantity, instrument, account: 0, side, ord_type, time_in_force };
         self.enter(row, &Command::New(order));
     }
@@ -290,13 +340,13 @@ impl Importer {
             // Exchanges collect orders during a halt, but the engine rejects them in its `Halt` phase.
             Some(TradingPhase::Halt) => self.log.set_phase(row.instrument, TradingPhase::PreOpen),
             Some(TradingPhase::Continuous) if self.crosses(row.instrument, side, row.price) => match self.crossing {
-                Crossing::Match if self.has_executions => self.check_cross(row, side),
+                Crossing::Match if self.has_executions && !self.tape.is_given() => self.check_cross(row, side),
                 Crossing::Match => {}
-                Crossing::Suspend => {
+                Crossing::RemoveStale if !self.depth.is_given => self.remove_stale(row, opposite(side), row.price),
+                Crossing::Suspend | Crossing::RemoveStale => {
                     self.report(row, Finding::CrossedBook);
                     self.log.set_phase(row.instrument, TradingPhase::PreOpen);
                 }
-                Crossing::RemoveStale => self.remove_stale(row, opposite(side), row.price),
             },
             _ => {}
         }
@@ -313,15 +363,8 @@ impl Importer {
             for id in ids {
                 self.unreported.add((fill.instrument, id), fill.quantity, fill.price);
             }
-            let buyer = usize::from(fill.taker_side == Side::Sell);
-            self.output.trades.push(TradeRow {
-                time_ns: row.time_ns,
-                buy_order: self.aliases.order(ids[buyer]),
-                sell_order: self.aliases.order(ids[1 - buyer]),
-                price: fill.price,
-                quantity: fill.quantity,
-                instrument: fill.instrument.into(),
-            });
+            self.unreported_as_taker.add((fill.instrument, ids[0]), fill.quantity, fill.price);
+            self.sides.at(&MarketRow { price: fill.price, ..*row }).journaled += fill.quantity;
         }
     }
 
@@ -402,7 +445,10 @@ impl Importer {
     }
 
     fn replace(&mut self, row: &MarketRow) {
-        let Some(order) = self.live(self.key(row)) else { return self.report(row, Finding::UnknownOrder) };
+        let Some(order) = self.live(self.key(row)) else {
+            self.absent_prices.set((row.instrument, row.new_order), row.price);
+            return self.report(row, Finding::UnknownOrder);
+        };
         let new = &MarketRow { order: row.new_order, ..*row };
         if keeps_priority(&order, row) || row.new_order == row.order {
             self.cancel(order.cl_ord_id);
@@ -419,6 +465,10 @@ impl Importer {
         if row.quantity < 1 || !is_in_range(row.price, quantity) {
             self.cancel(order.cl_ord_id);
             return self.report(row, Finding::OutOfRange);
+        }
+        if self.tape.is_given() && !self.claim_trades(row, order.side) {
+            self.cancel(order.cl_ord_id);
+            return self.add(row, order.side);
         }
         self.prepare_book(row, order.side);
         let replace = ReplaceOrder { cl_ord_id, orig_cl_ord_id: order.cl_ord_id, price: row.price, quantity };
@@ -460,7 +510,7 @@ impl Importer {
     }
 }
 
-fn side_of(row: &MarketRow) -> Side {
+pub(super) fn side_of(row: &MarketRow) -> Side {
     Side::from(row.side)
 }
 

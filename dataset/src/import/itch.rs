@@ -135,6 +135,13 @@ impl ItchDecoder {
             instrument,
             action: action as u8,
             side,
+            match_number: match message[0] {
+                b'B' => field(11, 8),
+                b'E' | b'C' => field(23, 8),
+                b'Q' => field(31, 8),
+                b'P' => field(36, 8),
+                _ => 0,
+            },
             ..MarketRow::default()
         }))
     }

@@ -1,5 +1,6 @@
 //! Builds a log without a node: stamps commands with given times, executes them, and seals them into blocks.
 
+use super::reported_trades::Volume;
 use crate::encoding::encode;
 use engine::command::{Command, Instrument, TradingPhase};
 use engine::event::Event;
@@ -41,6 +42,8 @@ pub struct LogBuilder {
     time_ns: i64,
     /// Sealed blocks that the caller has not taken yet.
     pub blocks: Vec<Vec<u8>>,
+    /// By instrument id.
+    pub(super) volumes: Vec<Volume>,
 }
 
 impl LogBuilder {
@@ -49,7 +52,7 @@ impl LogBuilder {
         let mut block = Block::default();
         block.clear();
         let (rows, eventless, blocks) = Default::default();
-        Self { replica, ledger: Ledger::new(secret), rows, eventless, block, time_ns: 0, blocks }
+        Self { replica, ledger: Ledger::new(secret), rows, eventless, block, time_ns: 0, blocks, volumes: Vec::new() }
     }
 
     /// Returns the state after the last frame.
@@ -131,6 +134,36 @@ impl LogBuilder {
         });
     }
 
+    /// Appends and executes a `BustTrade`. Returns false if the trade is too old.
+    pub(super) fn bust(&mut self, trade_id: u64) -> bool {
+        self.engine().trade_origin(trade_id).is_some()
+            && self.session_command(TAKER_SESSION, |body| {
+                message!(bust_trade_codec::BustTradeEncoder, body, |bust| bust.trade_id(trade_id))
+            })
+    }
+
+    pub(super) fn volume(&mut self, instrument: u32) -> &mut Volume {
+        let index = instrument as usize;
+        if index >= self.volumes.len() {
+            self.volumes.resize(index + 1, Volume::default());
+        }
+        &mut self.volumes[index]
+    }
+
+    /// Adds the last command's trades and busts to the volumes.
+    fn count_trades(&mut self) {
+        for index in 0..self.events().len() {
+            let (instrument, price, lots, is_reported) = match &self.events()[index] {
+                Event::Filled(fill) => (fill.instrument, Some(fill.price), fill.quantity, fill.is_reported()),
+                Event::TradeBusted(bust) => (bust.instrument, None, -bust.quantity, bust.is_reported()),
+                _ => continue,
+            };
+            let volume = self.volume(instrument);
+            volume.last_price = price;
+            *(if is_reported { &mut volume.reported } else { &mut volume.matched }) += i128::from(lots);
+        }
+    }
+
     fn session_command(&mut self, session: u32, write: impl FnOnce(&mut [u8]) -> usize) -> bool {
         let number = self.replica.sessions().get(session).expect("the log has been opened").next_number;
         let fields = CommandFields { number, acked_through: number - 1, session, session_epoch: FIRST };
@@ -138,6 +171,7 @@ impl LogBuilder {
         let body_length = write(&mut command[COMMAND_HEADER_BYTES..]);
         let length = write_command_header(&mut command, &fields, body_length);
         self.append(|block, stamp| block.append(stamp, &command[..length]));
+        self.count_trades();
         !matches!(self.events(), [Event::Rejected(_)])
     }
 

@@ -119,7 +119,7 @@ impl UnreportedFills {
     pub fn add(&mut self, key: OrderKey, lots: i64, price: i64) {
         let before = self.remove(key).unwrap_or(Unreported { lots: 0, lowest_price: price, highest_price: price });
         let (lowest_price, highest_price) = (before.lowest_price.min(price), before.highest_price.max(price));
-        self.set(key, Unreported { lots: before.lots + lots, lowest_price, highest_price });
+        self.set(key, Unreported { lots: before.lots.saturating_add(lots), lowest_price, highest_price });
     }
 
     /// Marks up to `quantity` filled lots of an order as reported by the file, and returns how many.

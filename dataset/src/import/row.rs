@@ -26,7 +26,7 @@ pub enum Action {
     Fill,
     /// The aggressor's side of the `Fill`s that follow.
     Trade,
-    /// A trade without a visible order.
+    /// A trade without a visible order. Its side is that of the resting order.
     HiddenTrade,
     /// The total of an auction.
     CrossTrade,
@@ -115,6 +115,17 @@ pub struct MarketRow {
     pub finding: u8,
     /// TimeInForce (59) of a new order: 3 is immediate or cancel, 4 is fill or kill, and any other order rests.
     pub time_in_force: u8,
+    /// A trade's exact price minus `price`, in hundredths of a tick from -50 to 50.
+    pub price_offset: i64,
+    /// The number by which an [`Action::BrokenTrade`] names a trade, or 0.
+    pub match_number: u64,
+}
+
+impl MarketRow {
+    /// Returns true if the message has exactly this price.
+    pub fn is_at(&self, price: i64) -> bool {
+        (self.price, self.price_offset) == (price, 0)
+    }
 }
 
 /// The outcome of importing an execution, or a message that needed special handling. `dataset/importing/rows.py`
@@ -144,22 +155,9 @@ pub enum Finding {
     RestoredOrder,
     UnconfirmedTrade,
     RoundedQuantity,
-}
-
-/// A trade that the engine made when two of the file's orders crossed.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[repr(C)]
-pub struct TradeRow {
-    /// Timestamp.
-    pub time_ns: i64,
-    /// The file's id of the buy order.
-    pub buy_order: u64,
-    /// The file's id of the sell order.
-    pub sell_order: u64,
-    /// Price in ticks.
-    pub price: i64,
-    /// Quantity in lots.
-    pub quantity: i64,
-    /// Instrument id.
-    pub instrument: u64,
+    TradeNotReproduced,
+    TradeNotInFile,
+    EstimatedPrice,
+    UnseenOrder,
+    Busted,
 }

@@ -4,10 +4,10 @@ use super::importer::{Crossing, Importer, is_better, leaves, opposite, price_of}
 use super::order_ids::OrderKey;
 use super::row::{ABSENT, Action, Finding, MarketRow};
 use engine::LiveOrder;
-use engine::command::Side;
+use engine::command::{Side, TradingPhase};
 
 /// Longest delay between a crossing order and the report of its execution.
-const REPORT_DELAY_MAX_NS: i64 = 1_000_000_000;
+pub(super) const REPORT_DELAY_MAX_NS: i64 = 1_000_000_000;
 
 impl Importer {
     /// Cancels the orders of one side at `price` or better.
@@ -34,7 +34,7 @@ impl Importer {
     }
 
     /// Checks a crossing order against the following messages of a file that reports executions. Cancels the crossed
-    /// orders if they show that it rested instead of trading.
+    /// orders if they show that it rested instead of trading, and suspends matching if it traded in an auction.
     pub(super) fn check_cross(&mut self, row: &MarketRow, side: Side) {
         let own = self.next_message((row.instrument, row.order));
         let is_execution = |message: &MarketRow| message.action == Action::Execute as u8;
@@ -46,6 +46,15 @@ impl Importer {
                 is_execution(&own) && (delay_ns == 0 || (fits && delay_ns <= REPORT_DELAY_MAX_NS))
             };
             let makers = self.next_message(self.file_key(&maker));
+            let is_auction = own.zip(makers).is_some_and(|(own, makers)| {
+                let is_one_trade = (own.time_ns, own.price) == (makers.time_ns, makers.price);
+                let is_as_matched = own.price == ABSENT || own.is_at(price_of(&maker));
+                is_execution(&own) && is_execution(&makers) && is_one_trade && !is_as_matched
+            });
+            if is_auction {
+                self.report(row, Finding::CrossedBook);
+                return self.log.set_phase(row.instrument, TradingPhase::PreOpen);
+            }
             if own.is_some_and(reports_trade)
                 || makers.is_some_and(|next| is_execution(&next) || next.time_ns == row.time_ns)
             {
@@ -83,6 +92,8 @@ impl Importer {
             let order = MarketRow { message: row.message, time_ns: row.time_ns, action: Action::Add as u8, ..stale };
             self.report(&order, Finding::RestoredOrder);
             self.add(&order, side);
+        } else {
+            self.absent_prices.set(key, stale.price);
         }
         false
     }

@@ -6,7 +6,7 @@ use super::replica::ReplicaHandle;
 use crate::sequencer::replica::{State, apply_block, new_replica};
 use dataset::import::importer::{Crossing, Importer};
 use dataset::import::itch::{ItchDecoder, Stock, message_bytes};
-use dataset::import::row::{MarketRow, TradeRow};
+use dataset::import::row::MarketRow;
 use dataset::play::script::Script;
 use dataset::play::{Player, Target};
 use engine::command::{Decimal, Instrument};
@@ -20,8 +20,6 @@ use std::collections::BTreeMap;
 
 // SAFETY: a `repr(C)` struct of integers without padding.
 unsafe impl Plain for MarketRow {}
-// SAFETY: a `repr(C)` struct of integers without padding.
-unsafe impl Plain for TradeRow {}
 
 type Rows<'py> = Bound<'py, PyByteArray>;
 
@@ -54,6 +52,29 @@ impl ImporterHandle {
         })
     }
 
+    fn apply_with_depth(
+        &mut self,
+        py: Python<'_>,
+        rows: Buffer<'_, MarketRow>,
+        depth: Buffer<'_, i64>,
+    ) -> PyResult<()> {
+        let (rows, depth) = (&*rows, &*depth);
+        let width = depth.len().checked_div(rows.len()).filter(|width| *width > 0 && width % 4 == 0);
+        let width = width.ok_or_else(|| PyValueError::new_err("each row needs four numbers for each level"))?;
+        detached(py, || {
+            rows.iter().zip(depth.chunks_exact(width)).for_each(|(row, levels)| self.0.apply_with_depth(row, levels));
+            Ok(())
+        })
+    }
+
+    fn set_tape(&mut self, trades: Buffer<'_, MarketRow>) {
+        self.0.set_tape(&trades);
+    }
+
+    fn volumes(&self) -> Vec<(i128, i128, i128)> {
+        self.0.volumes().iter().map(|volume| (volume.in_file(), volume.matched, volume.reported)).collect()
+    }
+
     #[getter]
     fn trades(&self) -> u64 {
         self.0.replica().engine().last_trade_id()
@@ -71,10 +92,9 @@ impl ImporterHandle {
         self.0.finish();
     }
 
-    fn take_output<'py>(&mut self, py: Python<'py>) -> (Vec<Vec<u8>>, Rows<'py>, Rows<'py>, u64, i64) {
+    fn take_output<'py>(&mut self, py: Python<'py>) -> (Vec<Vec<u8>>, Rows<'py>, u64, i64) {
         let output = self.0.take_output();
-        let (findings, trades) = (row_bytes(py, &output.findings), row_bytes(py, &output.trades));
-        (output.blocks, findings, trades, output.times_adjusted, output.adjustment_max_ns)
+        (output.blocks, row_bytes(py, &output.findings), output.times_adjusted, output.adjustment_max_ns)
     }
 }
 

@@ -16,6 +16,15 @@ class Importer:
         """Declare an instrument. The symbol is padded to 16 bytes, and a size is a mantissa and an exponent."""
 
     def apply(self, rows: NDArray[Any]) -> None: ...
+    def apply_with_depth(self, rows: NDArray[Any], depth: NDArray[Any]) -> None:
+        """Like `apply`. `depth` has the row of LOBSTER's order book file after each message, as flat int64."""
+
+    def set_tape(self, trades: NDArray[Any]) -> None:
+        """Set the exchange's trades, in time order, before the first message."""
+
+    def volumes(self) -> list[tuple[int, int, int]]:
+        """The lots of the file's, the matched and the reported trades, by instrument id."""
+
     @property
     def trades(self) -> int: ...
     def state(self) -> State: ...
@@ -23,7 +32,7 @@ class Importer:
         """End the current block, and serialise the state after it, with a ledger."""
 
     def finish(self) -> None: ...
-    def take_output(self) -> tuple[list[bytes], bytearray, bytearray, int, int]:
+    def take_output(self) -> tuple[list[bytes], bytearray, int, int]:
         """The fields of the `Output` of `dataset/src/import/importer.rs` since the last call."""
 
 @final

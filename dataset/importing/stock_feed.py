@@ -1,0 +1,62 @@
+"""The base class of Nasdaq's formats, whose prices have four decimals."""
+
+from decimal import Decimal
+from pathlib import Path
+
+import numpy as np
+
+from seriatim.dataset.importing.feed import Feed, ImportOptions, midnight_ns
+from seriatim.dataset.importing.rows import OFFSETS_PER_TICK, Action
+from seriatim.dataset.importing.ticks import set_prices
+from seriatim.dataset.times import parse_zone
+from seriatim.errors import ConfigError
+
+PRICE_UNIT = Decimal("0.0001")
+CENT = 100
+"""The exchange's tick for stocks from one dollar, in price units."""
+
+
+class StockFeed(Feed):
+    """A feed of US stocks. Its tick is the unit of its prices, unless `--tick-size` gives another."""
+
+    def __init__(self, path: Path, options: ImportOptions) -> None:
+        super().__init__(path, options)
+        self.tick_size = options.tick_size or PRICE_UNIT
+        if self.tick_size % PRICE_UNIT:
+            raise ConfigError(f"--tick-size must be a multiple of {PRICE_UNIT}, the unit of the prices in {path}")
+        self._tick = int(self.tick_size / PRICE_UNIT)
+        self._has_whole_cents, self._rounds_trades = True, False
+
+    def new_york_midnight_ns(self) -> int:
+        """The midnight from which the timestamps count."""
+        return midnight_ns(self.day(), self.options.zone or parse_zone("America/New_York"))
+
+    def order_ticks(self, prices: np.ndarray, messages: np.ndarray) -> np.ndarray:
+        """Convert the prices of visible orders, one or a row of them for each message."""
+        self._has_whole_cents = self._has_whole_cents and not (prices % CENT).any()
+        if self._tick == 1:
+            return prices
+        for index in np.argwhere(prices % self._tick)[:1]:
+            raise ConfigError(
+                f"{self.path} has an order at {int(prices[tuple(index)]) * PRICE_UNIT} at message "
+                f"{messages[index[0]]:,}, which is not a multiple of {self.tick_size}: correct or omit --tick-size"
+            )
+        return prices // self._tick
+
+    def in_ticks(self, rows: np.ndarray) -> np.ndarray:
+        """Convert the prices of rows in place."""
+        if self._tick > 1 or self._has_whole_cents:
+            is_order = (rows["action"] == Action.ADD) | (rows["action"] == Action.REPLACE)
+            self.order_ticks(rows["price"][is_order], rows["message"][is_order])
+        if self._tick > 1:
+            prices = rows["price"][(rows["price"] > 0) & (rows["quantity"] > 0)]
+            self._rounds_trades |= bool((prices * OFFSETS_PER_TICK % self._tick).any())
+            set_prices(rows, rows["price"], self._tick)
+        return rows
+
+    def add_tick_notes(self) -> None:
+        """Note what a different tick size would change."""
+        if self._rounds_trades:
+            self.warnings.append(f"trade prices are rounded to a hundredth of the tick size {self.tick_size}")
+        if self._has_whole_cents and not self.options.tick_size:
+            self.notes.append("all orders are at whole cents; with --tick-size 0.01, a strategy's must be too")
