@@ -89,6 +89,8 @@ class OrderStates:
             filled = row.quantity - row.remaining
         if filled and row.quantity and filled < row.quantity:
             self._orders[key] = _Order(price, row.quantity - filled, filled, states_total=True)
+            if row.last_quantity == 0:
+                return [(Action.MODIFY, row.quantity - filled)]
         elif "filled" in meaning.terms:
             self._note_filled(key)
         is_total = meaning.is_state and "partially_filled" in meaning.terms

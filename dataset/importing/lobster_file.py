@@ -3,7 +3,7 @@
 Columns (lobsterdata.com): seconds after midnight, type, order id, size, price × 10,000, direction of the resting order
 (1 buy, -1 sell). Types: 1 new limit order, 2 partial cancel, 3 delete, 4 execution of a visible order, 5 execution of a
 hidden order, 6 cross trade, 7 halt. For types 5 to 7 only time and type are checked, because they do not affect visible
-orders.
+orders; an import counts a trade with an invalid price as out of range.
 """
 
 from collections.abc import Iterator

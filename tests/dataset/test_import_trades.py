@@ -132,6 +132,7 @@ def test_a_databento_trade_counts_once_at_its_own_time(tmp_path: Path):
         f"{EVENTS} 1,1,add,buy,10,2 2,1,fill,buy,10,2 2,,trade,,10,3",
         f"{EVENTS} 1,1,add,buy,11,5 2,2,add,sell,10,5 9,1,fill,buy,10,5 9,2,fill,sell,10,5",
         f"{EVENTS} 1,1,add,buy,9,9 2,2,add,sell,9,5 2,2,fill,sell,10,5 2,7,fill,buy,10,5",
+        f"{STATES},last_qty 1,1,PARTIALLY_FILLED,buy,10,8,3,0 2,1,FILLED,buy,10,8,8,5",
         f"{STATES} 1,1,NEW,buy,10,5,0 2,1,FILLED,buy,10,5,5 3,1,FILLED,buy,10,5,5",
         f"{STATES} 2,1,PARTIALLY_FILLED,buy,10,5,2 3,1,FILLED,buy,10,5,5",
     ],
