@@ -87,13 +87,22 @@ pub enum Step {
     Bust(u64),
 }
 
+/// An order that was sent, and has not ended in the recording.
+struct Resting {
+    side: Side,
+    /// In recorded ticks.
+    price: i64,
+    /// The total quantity in the target's lots.
+    total: i64,
+}
+
 /// Translates the events of consecutive frames.
 pub struct Player {
     targets: BTreeMap<u32, Target>,
     /// The first seq to play; `None` once the books are set up.
     first_seq: Option<u64>,
-    /// By order id: the total quantity of each order that may be resting, in the target's lots.
-    totals: BTreeMap<u64, i64>,
+    /// By order id.
+    resting: BTreeMap<u64, Resting>,
     /// By order id: recorded fills that the live order does not have, because they were before the start.
     filled_before: BTreeMap<u64, i64>,
     /// The untriggered stop orders, by order id.
@@ -115,7 +124,7 @@ impl Player {
         Self {
             targets,
             first_seq: Some(first_seq),
-            totals: BTreeMap::new(),
+            resting: BTreeMap::new(),
             ended: Vec::new(),
             trades: None,
             filled_before: BTreeMap::new(),
@@ -320,7 +329,7 @@ impl Player {
 
     fn reduce(&mut self, instrument: u32, id: u64, lots: i64, reason: CancelReason) {
         if let Some(quantity) = self.target(instrument, id).and_then(|target| scaled(lots, target.lots)) {
-            self.totals.entry(id).and_modify(|total| *total -= quantity);
+            self.resting.entry(id).and_modify(|order| order.total -= quantity);
             let step = if reason == CancelReason::Executed { Step::Execute } else { Step::Reduce };
             self.push(step(ReduceOrder { orig_cl_ord_id: id, quantity }));
         }
@@ -346,14 +355,14 @@ impl Player {
 
     /// Returns the target of an order, unless the order is left out.
     fn target(&self, instrument: u32, id: u64) -> Option<Target> {
-        self.targets.get(&instrument).copied().filter(|_| self.totals.contains_key(&id))
+        self.targets.get(&instrument).copied().filter(|_| self.resting.contains_key(&id))
     }
 
     fn new_order(&mut self, order: NewOrder, attributes: Attributes, owner: Owner) {
         let Some(target) = self.targets.get(&order.instrument) else { return };
         let Some(new) = converted(order, attributes, target) else { return self.off_grid += 1 };
-        if order.ord_type == OrdType::Limit && new.order.time_in_force == TimeInForce::GoodTillCancel {
-            self.totals.insert(order.cl_ord_id, new.order.quantity);
+        if let (Some(price), TimeInForce::GoodTillCancel) = (order.price, new.order.time_in_force) {
+            self.resting.insert(order.cl_ord_id, Resting { side: order.side, price, total: new.order.quantity });
         }
         self.push(Step::New(new, owner));
     }
@@ -372,7 +381,9 @@ impl Player {
         match scaled(price, target.ticks).zip(scaled(quantity, target.lots)) {
             _ if leaves == prevented => self.cancel(id, Step::Cancel),
             Some((price, quantity)) => {
-                if let Some(total) = self.totals.insert(id, quantity).filter(|total| *total > quantity) {
+                let Resting { side, total, .. } = self.resting[&id];
+                self.resting.insert(id, Resting { side, price: replaced.price, total: quantity });
+                if total > quantity {
                     self.push(Step::Shrink(ReduceOrder { orig_cl_ord_id: id, quantity: total - quantity }));
                 }
                 self.push(Step::Replace(ReplaceOrder { cl_ord_id: id, orig_cl_ord_id: id, price, quantity }, owner));
@@ -387,7 +398,7 @@ impl Player {
     /// Forgets an order, and cancels it with `step` if it may be resting.
     fn cancel(&mut self, id: u64, step: fn(CancelOrder) -> Step) {
         self.filled_before.remove(&id);
-        if self.totals.remove(&id).is_some() {
+        if self.resting.remove(&id).is_some() {
             self.push(step(CancelOrder { orig_cl_ord_id: id }));
         }
     }
@@ -396,7 +407,7 @@ impl Player {
         let Some(previous) = self.targets.get(&instrument).map(|target| target.phase) else { return };
         let was_auction = matches!(previous, TradingPhase::OpeningAuction | TradingPhase::ClosingAuction);
         let is_crossed = || {
-            engine.indicative(instrument).is_some()
+            self.was_crossed(engine, instrument, rest)
                 || rest.iter().any(|event| matches!(event, Event::Uncrossed(later) if later.instrument == instrument))
         };
         if was_auction && ![previous, TradingPhase::Halt].contains(&phase) && is_crossed() {
@@ -405,6 +416,19 @@ impl Player {
             self.set_phase(instrument, TradingPhase::Halt);
         }
         self.set_phase(instrument, phase);
+    }
+
+    /// Returns true if a book is crossed, or was so before the cancels in `rest`, the frame's remaining events.
+    fn was_crossed(&self, engine: &Engine, instrument: u32, rest: &[Event]) -> bool {
+        let prices = |side| {
+            let cancelled = rest.iter().filter_map(|event| match event {
+                Event::Cancelled(order) if order.instrument == instrument => self.resting.get(&order.order_id),
+                _ => None,
+            });
+            let best = engine.levels(instrument, side, 1).map(|(price, ..)| price);
+            best.chain(cancelled.filter(move |order| order.side == side).map(|order| order.price))
+        };
+        prices(Side::Buy).max().zip(prices(Side::Sell).min()).is_some_and(|(bid, ask)| bid >= ask)
     }
 
     fn set_phase(&mut self, instrument: u32, phase: TradingPhase) {

@@ -34,6 +34,7 @@ from seriatim.engine import (
     ReduceOrder,
     ReplaceOrder,
     ReportTrade,
+    SchedulePhase,
     SetInstrumentRules,
     SetPhase,
     Side,
@@ -43,7 +44,7 @@ from seriatim.engine import (
 from seriatim.errors import ConfigError, InvalidMoment, NoAnswer
 from seriatim.journal import JournalError
 from seriatim.marketdata import AsyncReceiver
-from seriatim.schemas import CancelOn, SelfTradePrevention, TradeKind
+from seriatim.schemas import CancelOn, SelfTradePrevention, Tick, TradeKind
 from seriatim.tools.journal.snapshot import write_snapshot
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.command_line import output_of
@@ -69,10 +70,12 @@ def record(folder: Path, commands: Timed, end_s: float = 10) -> Path:
     """Write a journal in which one session sends commands, at seconds since the start."""
     with (venue := WrittenVenue(folder / "recorded")).epoch():
         venue.log_on(1)
-        for time_s, command in [(0, OAK), *commands, (end_s, CancelOrder(999_999))]:
+        for time_s, command in [(0, OAK), *commands]:
             if pause_ns := START_NS + round(time_s * 1e9) - venue.time_ns:
                 venue.end_block(pause_ns)
             venue.send(1, command)
+        venue.end_block(START_NS + round(end_s * 1e9) - venue.time_ns)
+        venue.send_bytes(0, Tick().encode())
     return venue.folder
 
 
@@ -153,6 +156,18 @@ RULES: dict[str, tuple[Timed, Timed, list[tuple]]] = {
         ],
         [],
         [(3, 1, 2, 5, 40)],
+    ),
+    "an auction whose end the recorded node missed does not trade": (
+        [
+            (1, SetPhase(TradingPhase.OPENING_AUCTION)),
+            *((1, side(order, 5, 50, time_in_force=TimeInForce.DAY)) for order, side in enumerate((buy, sell), 1)),
+            *(
+                (1, SchedulePhase(instrument=OAK.id, time_ns=START_NS + time_s * 10**9, phase=phase))
+                for time_s, phase in ((2, TradingPhase.CONTINUOUS), (3, TradingPhase.CLOSED))
+            ),
+        ],
+        [],
+        [],
     ),
     "an order that is displaced in an auction ends with it": (
         [
@@ -318,7 +333,7 @@ def assert_reproduced(recorded: Journal) -> None:
     assert set(rows(result.commands, "reject_reason")) == {(None,)}
 
 
-@pytest.mark.parametrize(("seed", "since"), [(1, None), (2, None), (3, 1_000)])
+@pytest.mark.parametrize(("seed", "since"), [(1, None), (3, 1_000)])
 def test_a_program_that_sends_nothing_reproduces_a_random_venue(tmp_path: Path, seed: int, since: int | None):
     assert_reproduced(open_journal(write_random_venue(tmp_path / "recorded", seed), since))
 

@@ -52,7 +52,7 @@ impl Clients {
         self.due_ns.values().copied().fold(self.up.due_ns().min(self.down.due_ns()), i64::min)
     }
 
-    /// Puts the messages that a client has flushed in transit, and notices its new and its closed connections.
+    /// Takes a client's new connections, and puts all flushed messages and all disconnects in transit.
     pub fn send(&mut self, client: usize, now_ns: i64) {
         while let Some(socket) = self.links[client].transport.opened.pop() {
             self.last_channel += 1;

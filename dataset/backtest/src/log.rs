@@ -2,7 +2,9 @@
 //! spans two instants. The resulting journal has large blocks, which are far cheaper to store and to query.
 
 use dataset::import::log_builder::LogBuilder;
-use sequencer::log::block::{SealedBlock, split};
+use sequencer::limits::BLOCK_HEADER_BYTES;
+use sequencer::log::block::split;
+use sequencer::log::frame::{SequencedFrame, aligned};
 use sequencer::node::Journal;
 use std::collections::VecDeque;
 use std::io::{self, Read, Seek, SeekFrom, Write};
@@ -98,9 +100,14 @@ impl Journal for Log {
     }
 
     fn write(&mut self, _: u64, bytes: &[u8]) {
-        let block = SealedBlock::read(bytes).expect("the node has sealed the block");
-        block.frames().for_each(|frame| self.result.append_frame(&frame.expect("the node has written the frame")));
-        self.unpublished.push_back(block.time_ns);
+        // `SealedBlock::read` would compute the checksum and the hash a second time.
+        let mut frames = &bytes[BLOCK_HEADER_BYTES..];
+        while !frames.is_empty() {
+            let frame = SequencedFrame::read(frames).expect("the node has written the frame");
+            self.result.append_frame(&frame);
+            frames = &frames[aligned(frame.length)..];
+        }
+        self.unpublished.push_back(self.result.replica().position().time_ns);
         self.newest.push(bytes);
         if self.newest.bytes.len() >= CHUNK_BYTES && self.error.is_none() {
             self.error = self.spill().err();

@@ -176,6 +176,7 @@ impl LogBuilder {
     }
 
     /// Appends and executes a frame of another log, all of whose earlier frames this one has.
+    #[inline]
     pub fn append_frame(&mut self, frame: &SequencedFrame) {
         if self.block.remaining() < frame.length + FRAME_BYTES_MAX {
             self.seal();
