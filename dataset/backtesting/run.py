@@ -6,7 +6,7 @@ import os
 import shutil
 import weakref
 from collections.abc import Callable, Coroutine, Iterable
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack, closing, suppress
 from decimal import Decimal
 from numbers import Integral, Real
 from pathlib import Path
@@ -29,6 +29,7 @@ ORDER_LATENCY_MAX_S = 2
 MARKET_DATA_LATENCY_MAX_S = 3_600
 CLEANUP_S = 60
 """Recorded time that the program has to end after it was cancelled."""
+STILL_RUNNING = f"the program is still running {CLEANUP_S} s after the end of the recording: let CancelledError end it"
 
 
 def backtest(
@@ -70,10 +71,8 @@ def backtest(
         if folder.resolve().is_relative_to(recorded.source.folder.resolve()):
             raise ConfigError(f"{folder} is inside the recorded journal: name a new directory for the result")
         venue = RecordedVenue(stack, recorded.source, stack.enter_context(new_journal(folder)), selected, latencies_ns)
-        loop = VirtualLoop(venue.host, int(seed), venue.on_alarm)
-        stack.callback(loop.close)
         # The program is cancelled just after the last recorded command has reached it.
-        loop.run(_run_until(loop, program, venue.end_ns + max(latencies_ns) + 1))
+        _ProgramRun(venue, int(seed), venue.end_ns + max(latencies_ns) + 1).run(program)
         state = venue.finish()
     recorded.source.on_progress = None
     source = _ResultRange(folder, zone=recorded.source.zone)
@@ -96,20 +95,45 @@ class _ResultRange(JournalRange):
     temporary: _TemporaryFolder | None = None
 
 
-async def _run_until(loop: VirtualLoop, program: Program, end_ns: int) -> None:
-    coroutine = program if inspect.iscoroutine(program) else program()
-    if not inspect.iscoroutine(coroutine):
-        raise ConfigError(f"the program {program!r} is not an async function: define it with `async def`")
-    task, end = loop.create_task(coroutine), loop.create_future()
-    loop.call_at_ns(end_ns, lambda: end.set_result(None))
-    await asyncio.wait((task, end), return_when=asyncio.FIRST_COMPLETED)
-    if task.cancel():
-        await asyncio.wait((task,), timeout=CLEANUP_S)
-        if not task.done():
-            raise NoAnswer(f"the program is still running {CLEANUP_S} s after the end: let CancelledError end it")
-        if task.cancelled():
-            return
-    task.result()
+class _ProgramRun:
+    """Runs a program on a venue's clock, and cancels it at `end_ns`."""
+
+    def __init__(self, venue: RecordedVenue, seed: int, end_ns: int) -> None:
+        self._venue, self._end_ns, self._alarm_ns = venue, end_ns, end_ns
+        self._loop = VirtualLoop(venue.host, seed, self._on_alarm)
+        self._interrupted: asyncio.Task[object] | None = None
+        venue.host.set_alarm(end_ns)
+
+    def run(self, program: Program) -> None:
+        with closing(self._loop):
+            self._loop.run(self._supervise(program))
+
+    async def _supervise(self, program: Program) -> None:
+        coroutine = program() if callable(program) else program
+        if not inspect.iscoroutine(coroutine):
+            raise ConfigError(f"the program {program!r} is not an async function: define it with `async def`")
+        task, end = self._loop.create_task(coroutine), self._loop.create_future()
+        self._loop.call_at_ns(self._end_ns, end.set_result, None)
+        await asyncio.wait((task, end), return_when=asyncio.FIRST_COMPLETED)
+        if self._loop.now_ns() >= self._end_ns:
+            if task is not self._interrupted:
+                task.cancel()
+            await asyncio.wait((task,), timeout=CLEANUP_S)
+            if not task.done():
+                raise NoAnswer(STILL_RUNNING)
+            if task.cancelled():
+                return
+        task.result()
+
+    def _on_alarm(self) -> None:
+        """Serve the venue. After the end, also interrupt a blocking call, in which no timer can cancel the task."""
+        self._venue.on_alarm()
+        if self._loop.now_ns() >= (due_ns := self._alarm_ns):
+            self._alarm_ns += CLEANUP_S * SECOND_NS
+            self._venue.host.set_alarm(self._alarm_ns)
+            if (task := asyncio.current_task(self._loop)) is not None:
+                self._interrupted = task
+                raise asyncio.CancelledError if due_ns == self._end_ns else NoAnswer(STILL_RUNNING)
 
 
 def _discard(program: object) -> None:

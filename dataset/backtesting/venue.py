@@ -110,6 +110,7 @@ class RecordedVenue:
         """Disconnect the program, play the rest of the recording, and complete the journal."""
         if self._failure is not None:
             raise self._failure
+        self.host.set_alarm(None)
         self.host.close_clients()
         end_ns = max(self.end_ns, self.host.now_ns() + self._order_latency_ns) + 1
         while self.host.now_ns() < end_ns:

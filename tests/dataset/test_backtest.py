@@ -8,7 +8,7 @@ import resource
 import subprocess
 import sys
 import time
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from decimal import Decimal
 from functools import partial
 from pathlib import Path
@@ -229,6 +229,16 @@ def test_each_latency_is_exact(tmp_path: Path, order_s: float, feed_s: float):
     assert trades(result.journal)[0][0] == pytest.approx(5 + feed_s + order_s, abs=1e-10)
 
 
+def test_clients_are_served_in_the_order_in_which_they_sent(tmp_path: Path):
+    async def program() -> None:
+        async with AsyncClient() as first, AsyncClient() as second:
+            for order, client in enumerate((second, first, first, second, first), 100):
+                await client.submit(buy(order, 1, 50))
+
+    result = backtest(record(tmp_path, [(5, sell(1, 5, 50))]), program, order_latency_s=0.001)
+    assert [trade[1] for trade in trades(result.journal)] == [100, 101, 102, 103, 104]
+
+
 def test_orders_reveals_no_fill_that_is_still_on_its_way(tmp_path: Path):
     filled = []
 
@@ -291,6 +301,23 @@ def test_the_program_starts_with_the_book_of_since_and_cleans_up_after_until(tmp
     result = backtest(journal, program, since="08:00:02", until="08:00:06", market_data_latency_s=1)
     assert seen == [2, [OAK.id, ELM.id], [4]]
     assert trades(result.journal) == [(7.000_000_001, 1, 100, 4, 50)]
+
+
+@pytest.mark.parametrize("wait", [lambda _: time.sleep(3), lambda client: client.wait(3)], ids=["sleep", "client"])
+def test_the_end_interrupts_a_blocking_call(tmp_path: Path, wait: Callable[[Client], object]):
+    seen = []
+
+    async def program() -> None:
+        with Client() as client:
+            try:
+                for _ in range(100):
+                    wait(client)
+            finally:
+                await asyncio.sleep(1)
+                seen.append(now_s())
+
+    backtest(record(tmp_path, []), program)
+    assert seen == [11.000_000_001]
 
 
 def test_sessions_and_timers_work_across_a_gap_of_weeks(tmp_path: Path):

@@ -17,7 +17,7 @@ from seriatim.auth.keys import write_key
 from seriatim.client import Client
 from seriatim.dataset.playing.playback import Playback
 from seriatim.dataset.source import JournalRange
-from seriatim.engine import EventKind, Instrument, NewOrder, ReplaceOrder, Side
+from seriatim.engine import EventKind, Instrument, NewOrder, ReplaceOrder, ReportTrade, Side, TradeKind
 from seriatim.recorder.replica import RecordingReplica
 from seriatim.tools.journal.snapshot import write_snapshot
 from seriatim.venue.supervisor.node import SupervisedNode
@@ -217,6 +217,12 @@ def test_a_user_who_cannot_set_phases_is_stopped_before_a_crossed_book_trades(tm
         play(node, journal, "--until", 4, *access[:2])  # defines the instrument
         with recorder_of(node, tmp_path / "events", *access):
             assert play(node, journal, "--until", 5, *desk)["live_orders"] == 1
+            with (venue := WrittenVenue(tmp_path / "reports")).epoch():
+                venue.log_on(1)
+                report = ReportTrade(1, 5, 1, TradeKind.HIDDEN)
+                for command in Instrument(1, "OAK", Decimal(1), Decimal(1)), report, report:
+                    venue.send(1, command)
+            assert play(node, venue.folder, *desk)["rejected"] == {}
             assert "the role administer" in error_of("journal", "play", journal, "--aeron-dir", node.aeron_dir, *desk)
         node.stop()
         assert (trades(node.journal, 1, "cl_ord_id"), books(node.journal)["OAK"][:2]) == ([], [[], []])

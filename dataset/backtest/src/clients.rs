@@ -9,7 +9,7 @@ use simulator::environment::network::ChannelId;
 use simulator::environment::random::Random;
 use simulator::environment::transport::{SimulatedLink, SimulatedTransport, Socket};
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
 struct Connection {
@@ -30,6 +30,8 @@ pub struct Clients {
     last_channel: ChannelId,
     /// The time at which a link must run next, by client. An idle link has no entry.
     due_ns: BTreeMap<usize, i64>,
+    /// The clients whose links the program has used since the last step.
+    used: VecDeque<usize>,
 }
 
 impl Clients {
@@ -44,7 +46,25 @@ impl Clients {
         self.links.len() - 1
     }
 
-    pub fn wake(&mut self, client: usize, now_ns: i64) {
+    pub fn link_mut(&mut self, client: usize) -> &mut SimulatedLink {
+        if self.used.back() != Some(&client) {
+            self.used.push_back(client);
+        }
+        &mut self.links[client]
+    }
+
+    /// Sends what the program has queued, and schedules the links on which it has begun a logon.
+    pub fn flush_used(&mut self, now_ns: i64) {
+        while let Some(client) = self.used.pop_front() {
+            self.links[client].flush();
+            self.send(client, now_ns);
+            if is_busy(&self.links[client]) {
+                self.due_ns.entry(client).or_insert(now_ns);
+            }
+        }
+    }
+
+    fn wake(&mut self, client: usize, now_ns: i64) {
         self.due_ns.insert(client, now_ns);
     }
 
@@ -120,14 +140,17 @@ fn delay_ns(socket: &Socket, latency_ns: i64) -> i64 {
     if socket.status == Status::Connected { latency_ns } else { 0 }
 }
 
-/// Lets a link read and write. Returns the time after which it must run again, if no message wakes it. No message is
-/// ever lost, so only a logon or a catch-up needs the periodic work.
+/// Returns true if a link needs its periodic work. No message is ever lost, so only a logon or a catch-up does.
+fn is_busy(link: &SimulatedLink) -> bool {
+    let mut sessions = link.slots().map(|slot| link.session(slot));
+    link.is_open() && (!link.is_connected() || sessions.any(|it| it.is_logging_on() || it.is_catching_up()))
+}
+
+/// Lets a link read and write. Returns the time after which it must run again, if no message wakes it.
 fn run_link(link: &mut SimulatedLink, clock_ns: i64) -> Option<i64> {
-    let mut is_busy = !link.is_connected();
     for slot in Vec::from_iter(link.slots()) {
         link.receive(slot, usize::MAX, clock_ns);
-        is_busy |= link.session(slot).is_logging_on() || link.session(slot).is_catching_up();
     }
     link.notices.clear();
-    (is_busy && link.is_open()).then(|| link.do_work(clock_ns))
+    is_busy(link).then(|| link.do_work(clock_ns))
 }

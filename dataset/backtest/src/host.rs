@@ -45,6 +45,8 @@ pub struct BacktestHost {
     pub steps: VecDeque<(i64, Step)>,
     /// True once `steps` reaches to the end of the recording.
     pub has_all_steps: bool,
+    /// The alarm is due from this time on.
+    pub alarm_ns: i64,
     /// The number of steps at this instant in which a client's message has arrived.
     round_trips: u32,
 }
@@ -55,7 +57,17 @@ impl BacktestHost {
         let mut node = InstantNode::new(Log::new(result, spool), settings.start_ns);
         let traders = RecordedTraders::new(&mut node, settings.sessions);
         let (clients, (recorder, steps)) = (Clients::new(settings.order_latency_ns), Default::default());
-        Self { settings, node, clients, traders, recorder, steps, has_all_steps: false, round_trips: 0 }
+        Self {
+            settings,
+            node,
+            clients,
+            traders,
+            recorder,
+            steps,
+            has_all_steps: false,
+            alarm_ns: i64::MAX,
+            round_trips: 0,
+        }
     }
 
     /// Returns true if a step of the next recorded instant, or of the start, may be missing.
@@ -113,7 +125,7 @@ impl BacktestHost {
         let published_ns =
             self.node.log.get_mut().unpublished.front().map(|it| it + self.settings.market_data_latency_ns);
         let times = [self.steps.front().map(|(time_ns, _)| *time_ns), self.node.engine().next_due(), published_ns];
-        times.into_iter().flatten().fold(self.clients.due_ns(), i64::min)
+        times.into_iter().flatten().fold(self.clients.due_ns().min(self.alarm_ns), i64::min)
     }
 
     /// Returns the time of the newest event that can have reached a client.
@@ -152,8 +164,7 @@ impl Host for BacktestHost {
     }
 
     fn link_mut(&mut self, client: usize) -> &mut SimulatedLink {
-        self.clients.wake(client, self.node.now_ns);
-        &mut self.clients.links[client]
+        self.clients.link_mut(client)
     }
 
     fn observe(&mut self, client: usize) {
@@ -162,6 +173,7 @@ impl Host for BacktestHost {
 
     fn step_until(&mut self, limit_ns: i64) {
         let before_ns = self.now_ns();
+        self.clients.flush_used(before_ns);
         let now_ns = self.due_ns().min(limit_ns).clamp(before_ns, before_ns + STEP_NS_MAX);
         self.node.advance(now_ns);
         self.play_through(now_ns);
@@ -187,7 +199,11 @@ impl Host for BacktestHost {
 
     fn is_alarm_due(&self) -> bool {
         let log = self.node.log.borrow();
-        self.needs_steps() || !log.result.blocks.is_empty() || log.error.is_some() || self.round_trips > ROUND_TRIPS_MAX
+        self.now_ns() >= self.alarm_ns
+            || self.needs_steps()
+            || !log.result.blocks.is_empty()
+            || log.error.is_some()
+            || self.round_trips > ROUND_TRIPS_MAX
     }
 
     fn violation(&self) -> Option<&str> {

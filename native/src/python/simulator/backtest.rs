@@ -76,6 +76,10 @@ impl BacktestVenue {
         self.with(BacktestHost::start)
     }
 
+    fn set_alarm(&self, time_ns: Option<i64>) -> PyResult<()> {
+        self.with(|host| host.alarm_ns = time_ns.unwrap_or(i64::MAX))
+    }
+
     fn take_stuck(&self) -> PyResult<bool> {
         self.with(BacktestHost::take_stuck)
     }
