@@ -110,7 +110,7 @@ impl FaultSchedule {
 /// Returns a fault's relative frequency. A test meets few faults, so those that its clients notice are preferred.
 fn weight(fault: Fault, is_cluster: bool) -> usize {
     match fault {
-        Fault::Crash | Fault::Pause if is_cluster => 8,
+        Fault::Crash | Fault::Pause | Fault::Cut if is_cluster => 9,
         Fault::Cut => 5,
         Fault::Crash | Fault::Partition | Fault::Reconnect => 3,
         Fault::Restart | Fault::SlowConsumer => 2,

@@ -50,7 +50,8 @@ impl ControlledWorld {
         self.renew_held();
     }
 
-    /// Injects a fault. One of a connection hits `victim`, or else any of the open `clients`.
+    /// Injects a fault. One of a connection hits `victim`, whose command has triggered it, or any of the open
+    /// `clients`.
     fn inject_scheduled(&mut self, scheduled: ScheduledFault, victim: Option<usize>, clients: &[usize]) {
         let ScheduledFault { number, fault, duration_ns, seed, .. } = scheduled;
         // The guest and the services share the faults without a kind.
@@ -68,6 +69,8 @@ impl ControlledWorld {
         let member = self.choose_member(fault);
         self.injected.push((number, fault));
         self.timeline.push(self.world.now_ns(), Entry::Fault(number, fault, member));
+        // A client that only waits for fills triggers nothing, but must have outages too.
+        let victim = victim.filter(|_| !matches!(fault, Fault::Cut | Fault::SlowConsumer) || self.schedule.one_in(4));
         match (fault, victim.or_else(|| self.schedule.pick(clients))) {
             (
                 Fault::Cut | Fault::Reconnect | Fault::SlowConsumer | Fault::Corrupt | Fault::DuplicateCommand,
