@@ -34,6 +34,6 @@ pub struct Context {
 impl Context {
     /// Returns the time on the clients' clocks.
     pub fn client_clock_ns(&self) -> i64 {
-        self.timing.clock_ns(self.now_ns - self.skipped_ns)
+        (self.now_ns - self.skipped_ns - START_NS) * self.timing.clock_rate()
     }
 }

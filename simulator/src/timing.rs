@@ -1,10 +1,11 @@
 //! The time scale of a world.
 
-use crate::context::START_NS;
 use crate::environment::random::Random;
-use crate::environment::transport::CLOCK_RATE;
 use client::config::MS_NS;
 
+/// Under fast timing a client's clock runs this much faster than virtual time, because the nodes' heartbeats and
+/// outages are so much shorter than real ones.
+pub const CLOCK_RATE: i64 = 50;
 /// Range of the time that a real process takes to start, as measured by `seriatim bench recovery`.
 const PROCESS_START_NS: (i64, i64) = (800 * MS_NS, 1_700 * MS_NS);
 /// Interval at which an actor retries work that it could not do when it was due, as under back pressure.
@@ -45,11 +46,6 @@ impl Timing {
     /// Returns how much faster than virtual time the clients' clocks run.
     pub fn clock_rate(&self) -> i64 {
         if self.is_production() { 1 } else { CLOCK_RATE }
-    }
-
-    /// Returns the time on a client's clock.
-    pub fn clock_ns(&self, virtual_ns: i64) -> i64 {
-        (virtual_ns - START_NS) * self.clock_rate()
     }
 }
 

@@ -1,8 +1,9 @@
 //! An in-memory [`Transport`] made of queues. The client's [`Wire`](super::wire::Wire) connects them to the network.
 
 use crate::actors::outbound::{outbox, take};
+use crate::context::START_NS;
 use crate::environment::random::Random;
-use crate::timing::Timing;
+use crate::timing::CLOCK_RATE;
 use client::link::Link;
 use client::transport::{Connection, Endpoint, Status, Traffic, Transport};
 use sequencer::client::FrameOutput;
@@ -15,15 +16,12 @@ use std::rc::Rc;
 /// The production client over the simulated transport.
 pub type SimulatedLink = Link<SimulatedTransport>;
 
-/// Under fast timing a client's clock runs this much faster than virtual time, because the nodes' heartbeats and
-/// outages are so much shorter than real ones.
-pub const CLOCK_RATE: i64 = 50;
 /// Messages that one poll delivers.
 const MESSAGES_PER_POLL: usize = 8;
 
 /// Returns the time on a client's clock under fast timing.
 pub fn clock_ns(virtual_ns: i64) -> i64 {
-    Timing::Fast.clock_ns(virtual_ns)
+    (virtual_ns - START_NS) * CLOCK_RATE
 }
 
 /// The state that a connection shares with the wire.

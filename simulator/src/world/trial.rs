@@ -5,9 +5,10 @@ use super::World;
 use crate::actors::link_client::LinkClient;
 use crate::actors::workload::define_instrument;
 use crate::environment::random::Random;
-use crate::environment::transport::{CLOCK_RATE, clock_ns};
+use crate::environment::transport::clock_ns;
 use crate::faults::Fault;
 use crate::report::Count;
+use crate::timing::CLOCK_RATE;
 use client::config::{Claim, Config, SECOND_NS};
 use client::link::Slot;
 

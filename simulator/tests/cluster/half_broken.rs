@@ -4,9 +4,9 @@ use crate::scenario::{FAILOVER, FOR_EVER, Scenario, id};
 use client::config::SECOND_NS;
 use cluster::problem::Problem;
 use simulator::actors::workload::define_instrument;
-use simulator::environment::transport::CLOCK_RATE;
 use simulator::faults::Fault;
 use simulator::report::Count;
+use simulator::timing::CLOCK_RATE;
 
 const DAY_NS: i64 = 24 * 3_600 * SECOND_NS;
 /// Three seconds on a client's clock, in the election timeouts of [`with_clients`].
