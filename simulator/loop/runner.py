@@ -1,6 +1,7 @@
 """Runs a program in virtual time, as `asyncio.run` does in real time."""
 
 import asyncio
+import signal
 import threading
 from collections.abc import Awaitable, Callable, Coroutine, Generator
 from contextlib import contextmanager, suppress
@@ -64,7 +65,12 @@ class VirtualLoop(TaskScheduler):
         self._thread, self._hangs_at_ns = threading.get_ident(), None
         main = self.create_task(program, context=self._context)
         try:
-            with _outer_loop_suspended(), seeded(self._random.getrandbits(32)), switched_to(self._venue, self._clock):
+            with (
+                _outer_loop_suspended(),
+                self._interrupt_deferred(),
+                seeded(self._random.getrandbits(32)),
+                switched_to(self._venue, self._clock),
+            ):
                 return self.run_until_complete(main)
         except NoAnswer as error:
             for line in () if main.done() else self.describe_waits():
@@ -74,6 +80,25 @@ class VirtualLoop(TaskScheduler):
             for error in self.take_errors()[:1]:
                 error.add_note("This error ended a task that nobody awaited, or a callback.")
                 raise error
+
+    @contextmanager
+    def _interrupt_deferred(self) -> Generator[None]:
+        """Raise the first Ctrl-C between two callbacks, where it breaks no task. The second is raised at once."""
+        default = signal.default_int_handler
+        if threading.current_thread() is not threading.main_thread() or signal.getsignal(signal.SIGINT) is not default:
+            yield
+            return
+
+        def defer(*_: object) -> None:
+            self._is_interrupted = True
+            signal.signal(signal.SIGINT, default)
+
+        signal.signal(signal.SIGINT, defer)
+        try:
+            yield
+        finally:
+            signal.signal(signal.SIGINT, default)
+            self._raise_if_interrupted()
 
     def finish(self) -> None:
         """Cancel all tasks and let them clean up, and close the clients that are still open."""
@@ -96,6 +121,8 @@ class VirtualLoop(TaskScheduler):
                     return
 
     def close(self) -> None:
+        for task in self._tasks:
+            task._log_destroy_pending = False  # an error has explained why it did not end
         super().close()
         self._venue.close()
 

@@ -43,7 +43,7 @@ class Scheduler(asyncio.BaseEventLoop):
         self._readers: dict[int, asyncio.Handle] = {}
         self._log_waiters: list[asyncio.Future[None]] = []
         self._awaited_blocks: int | None = None
-        self._spins = 0
+        self._spins, self._is_interrupted = 0, False
         self._hangs_at_ns: int | None = None
 
     def time(self) -> float:
@@ -109,6 +109,8 @@ class Scheduler(asyncio.BaseEventLoop):
 
     def _poll(self, until_ns: int, blocks: int | None) -> int:
         """Let some time pass, schedule the callbacks of the ready descriptors, and return the time."""
+        if self._is_interrupted:
+            self._raise_if_interrupted()
         descriptors, now_ns, is_alarm_due = self.host.poll(until_ns, blocks)
         for descriptor in descriptors:
             if descriptor == LOG:
@@ -118,6 +120,11 @@ class Scheduler(asyncio.BaseEventLoop):
         if is_alarm_due:
             self.on_alarm()
         return now_ns
+
+    def _raise_if_interrupted(self) -> None:
+        was_interrupted, self._is_interrupted = self._is_interrupted, False
+        if was_interrupted:
+            raise KeyboardInterrupt
 
     def _run_once(self) -> None:
         ready, timers = self._ready, self._timers

@@ -28,6 +28,8 @@ class Future(Numbered, asyncio.Future[Any]):
 class Task(Numbered, asyncio.Task[Any]):
     """A task of a `TaskScheduler`."""
 
+    _log_destroy_pending: bool
+
     def cancel(self, msg: Any = None) -> bool:
         """Unlike asyncio, do not count the cancel of a task that has failed as a retrieval of its error."""
         return not self.done() and super().cancel(msg)

@@ -12,6 +12,7 @@ import time
 import uuid
 from datetime import UTC, date, datetime
 from decimal import Decimal
+from functools import partial
 from time import monotonic
 
 import numpy as np
@@ -155,10 +156,20 @@ def test_a_program_that_hangs_is_told_where(venue):
         venue.run_async(stuck())
 
 
-def test_ctrl_c_lets_the_program_clean_up(venue):
+def test_ctrl_c_lets_the_program_clean_up(venue, request):
+    request.addfinalizer(
+        partial(signal.signal, signal.SIGINT, signal.signal(signal.SIGINT, signal.default_int_handler))
+    )
+
+    async def interrupt():
+        signal.raise_signal(signal.SIGINT)
+        steps.append("the task's step is completed")
+
+    steps = []
+
     async def program():
-        async with AsyncClient() as client:
-            asyncio.get_running_loop().call_later(1, signal.default_int_handler, signal.SIGINT, None)
+        async with AsyncClient() as client, asyncio.TaskGroup() as tasks:
+            tasks.create_task(interrupt())
             try:
                 await asyncio.sleep(5)
             finally:
@@ -167,6 +178,7 @@ def test_ctrl_c_lets_the_program_clean_up(venue):
     with pytest.raises(KeyboardInterrupt):
         venue.run_async(program())
     assert venue.subscribe().receive(0).topic == "bye"
+    assert steps
 
 
 def test_it_runs_inside_another_event_loop_as_in_a_notebook(venue):
