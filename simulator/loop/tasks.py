@@ -12,10 +12,9 @@ class Numbered:
     """Hashes by a serial number, not by address. `asyncio.wait` and `TaskGroup` iterate over sets of futures."""
 
     __slots__ = ()
-    _loop: Any
     _number: int | None = None
 
-    def __hash__(self) -> int:
+    def __hash__(self: Any) -> int:
         if self._number is None:
             self._number = int(next(self._loop.future_numbers))
         return self._number
