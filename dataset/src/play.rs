@@ -75,8 +75,8 @@ pub enum Step {
     End(CancelOrder),
     /// Sets a phase.
     Phase(SetPhase),
-    /// Reports a trade, which fills no order.
-    Report(ReportTrade),
+    /// Reports a trade, which fills no order, as this recorded session did.
+    Report(ReportTrade, u32),
     /// Defines, amends or delists an instrument, under its recorded ids.
     Listing(Command),
     /// Announces the recorded instrument and price of the auction that the next phase ends.
@@ -211,7 +211,7 @@ impl Player {
                 Event::Triggered(triggered) => self.trigger(triggered.order_id, &mut rest),
                 Event::Replaced(replaced) => self.replace(&replaced, &mut rest),
                 Event::PhaseChanged(change) => self.change_phase(engine, change.instrument, change.phase, rest),
-                Event::Filled(fill) if fill.is_reported() => self.report(&fill),
+                Event::Filled(fill) if fill.is_reported() => self.report(&fill, events[0].session()),
                 _ => {
                     self.note(engine, event);
                     continue; // an auction's fills precede the change of phase that causes them
@@ -246,10 +246,10 @@ impl Player {
         self.push(Step::Listing(command));
     }
 
-    fn report(&mut self, fill: &Fill) {
+    fn report(&mut self, fill: &Fill, session: u32) {
         match self.targets.get(&fill.instrument).map(|target| converted_report(fill, target)) {
             Some(Some(report)) => {
-                self.push(Step::Report(report));
+                self.push(Step::Report(report, session));
                 self.trades = Some(fill.trade_id..fill.trade_id + 1);
             }
             Some(None) => self.off_grid += 1,

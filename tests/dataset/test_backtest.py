@@ -351,13 +351,14 @@ def test_sessions_and_timers_work_across_a_gap_of_weeks(tmp_path: Path):
     assert result.last_seq < 3_830
 
 
-def assert_reproduced(recorded: Journal) -> None:
+def assert_reproduced(recorded: Journal) -> Journal:
     columns = "time", "quantity", "symbol", "price", "buy_session", "sell_session", "reported"
     result = backtest(recorded, asyncio.sleep(0)).journal
     expected = rows(recorded.trades, *columns, "trade_id")
     made = {row[-1] for row in expected if row[1] > 0}  # a bust of an earlier trade is left out
     assert rows(result.trades, *columns) == [row[:-1] for row in expected if row[-1] in made] != []
     assert set(rows(result.commands, "reject_reason")) == {(None,)}
+    return result
 
 
 @pytest.mark.parametrize(("seed", "since"), [(1, None), (3, 1_000)])
@@ -370,7 +371,8 @@ def test_a_program_that_sends_nothing_reproduces_a_random_venue(tmp_path: Path, 
 @pytest.mark.parametrize("file", [AAPL.name, "itch/ex20101224.TEST_ITCH_50.gz", "bitstamp/orders.csv.gz"])
 def test_a_program_that_sends_nothing_reproduces_an_exchange(tmp_path: Path, file: str):
     import_file(DATA / file, tmp_path / "recorded")
-    assert_reproduced(open_journal(tmp_path / "recorded"))
+    result = assert_reproduced(recorded := open_journal(tmp_path / "recorded"))
+    assert not result.diff(recorded) or "itch" in file  # whose instruments are defined at different times
 
 
 @pytest.mark.parametrize("since", [None, "08:00:02.5"])

@@ -12,7 +12,7 @@ use engine::{ListingStatus, LiveOrder};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
 
-/// The session of listings, phases, reported trades and busts.
+/// The session of listings, phases and busts.
 const ADMINISTRATOR: u32 = 1;
 /// Recorded sessions up to this id are opened before the program starts, and so keep their ids.
 const KEPT_SESSION_IDS: u32 = 256;
@@ -65,7 +65,10 @@ impl RecordedTraders {
             }
             Step::Phase(set) if !set.instrument.is_some_and(is_listed) => {}
             Step::Phase(set) => self.send(node, ADMINISTRATOR, Command::SetPhase(set)),
-            Step::Report(report) => self.send(node, ADMINISTRATOR, Command::ReportTrade(report)),
+            Step::Report(report, session) => {
+                let session = self.session(node, session);
+                self.send(node, session, Command::ReportTrade(report));
+            }
             Step::Listing(Command::DefineInstrument(terms)) if node.engine().instrument(terms.id) == Some(&terms) => {}
             Step::Listing(command) => self.send(node, ADMINISTRATOR, command),
             Step::Auction(instrument, _) if !is_listed(instrument) || self.priced.contains(&instrument) => {}
@@ -85,8 +88,12 @@ impl RecordedTraders {
         Some((session, node.engine().order(session, cl_ord_id).filter(|order| order.order_id == order_id)?))
     }
 
+    fn session(&mut self, node: &mut InstantNode, recorded: u32) -> u32 {
+        *self.sessions.entry(recorded).or_insert_with(|| node.log_on().unwrap_or(ADMINISTRATOR))
+    }
+
     fn enter(&mut self, node: &mut InstantNode, mut new: ExtendedOrder, (session, cl_ord_id): Owner) {
-        let session = *self.sessions.entry(session).or_insert_with(|| node.log_on().unwrap_or(ADMINISTRATOR));
+        let session = self.session(node, session);
         let id = std::mem::replace(&mut new.order.cl_ord_id, free_id(node, (session, cl_ord_id)));
         self.send(node, session, new.into());
         self.track(node, id, (session, new.order.cl_ord_id));

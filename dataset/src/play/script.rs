@@ -33,7 +33,7 @@ impl FromIterator<(i64, Step)> for Script {
                 Step::Shrink(reduce) | Step::Reduce(reduce) | Step::Execute(reduce) => Command::Reduce(reduce),
                 Step::Cancel(cancel) | Step::End(cancel) => Command::Cancel(cancel),
                 Step::Phase(set) => Command::SetPhase(set),
-                Step::Report(report) => Command::ReportTrade(report),
+                Step::Report(report, _) => Command::ReportTrade(report),
                 // A live venue keeps its own listings, reference prices and trades.
                 Step::Listing(_) | Step::Auction(..) | Step::Traded(_) | Step::Bust(_) => continue,
             };
