@@ -67,6 +67,17 @@ def test_a_session_continues_after_a_kill_and_a_failover(timing):
         assert venue.check().live_orders == 1
 
 
+def test_a_lost_order_from_the_millisecond_of_the_sequence_reset_is_executed_when_it_is_resent():
+    with oak_venue() as venue:
+        gateway = venue.fix_gateway()
+        for number in range(20):
+            with gateway.client(sender=f"FIRM{number}", resend=True) as firm:
+                firm.send("D", order(1))
+                gateway.cut()
+                firm.log_on()
+                assert firm.receive().get(150) == "0"
+
+
 def test_another_gateway_gets_the_session_once_the_venue_notices_the_kill():
     with oak_venue() as venue:
         first, second = venue.fix_gateway(), venue.fix_gateway()

@@ -46,6 +46,7 @@ use std::rc::Rc;
 
 /// Input is blocked while this many commands are unacknowledged.
 const COMMANDS_MAX: usize = 4_096;
+const MILLISECOND_NS: i64 = 1_000_000;
 /// Input is blocked while this many resend requests are pending.
 const RESENDS_MAX: usize = 64;
 /// Input and events wait while this much output is unsent.
@@ -395,7 +396,9 @@ impl OrderEntryHandler {
             let clock_ahead_ns = time(SENDING_TIME)?.saturating_sub(now_ns).max(0);
             Some(time(ORIG_SENDING_TIME)?.saturating_sub(clock_ahead_ns))
         };
-        message.is_set(POSS_DUP) && first_sent().is_some_and(|time_ns| time_ns < self.state.inbound_start_ns)
+        // Clients truncate their times, and may send an order within the millisecond of the reset.
+        let is_earlier = |time_ns: i64| time_ns / MILLISECOND_NS < self.state.inbound_start_ns / MILLISECOND_NS;
+        message.is_set(POSS_DUP) && first_sent().is_some_and(is_earlier)
     }
 
     /// Returns what the message must wait for, if anything.
