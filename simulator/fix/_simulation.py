@@ -22,8 +22,10 @@ GATEWAYS = 2
 DROP_COPY = "COPY"
 PAUSES_S = {"fast": (0, 0.000_2, 0.001), "production": (0, 0.000_2, 0.001, 0.4)}
 """Pauses between actions, by timing. After a short one, the next action overlaps the last."""
-SETTLE_ROUNDS = 200
-"""Rounds, in which each firm reads for at least 10 ms, within which all reports must arrive once the faults stop."""
+SETTLE_ROUNDS, ROUND_PAUSE_S = 50, 0.01
+"""Once the faults stop, all reports must arrive within these rounds. Each pause is longer by this much, so that
+they outlast the five seconds in which a gateway notices a silent node.
+"""
 
 
 def faults_with_fix(nodes: int) -> tuple[str, ...]:
@@ -91,7 +93,8 @@ class FixRun:
         self._venue.native.end_faults()
         self._venue.heal()
         violation, rounds_passed = None, 0
-        for _ in range(SETTLE_ROUNDS):
+        for number in range(SETTLE_ROUNDS):
+            self._venue.advance(number * ROUND_PAUSE_S)
             for firm in self._firms:
                 firm.step(is_active=False)
             violation = next(self._violations(), None)
