@@ -9,6 +9,7 @@ pub mod log_builder;
 mod order_ids;
 pub mod reported_trades;
 pub mod row;
+mod snapshots;
 mod stale_orders;
 mod tape;
 mod trade_sides;

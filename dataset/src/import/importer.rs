@@ -77,6 +77,8 @@ pub struct Importer {
     pub(super) depth: Depth,
     /// The messages that have not been imported yet. Under [`Crossing::Suspend`], they have one timestamp.
     pub(super) pending: VecDeque<MarketRow>,
+    /// The instrument and time of the last message, if it was a new order.
+    pub(super) run_of_adds: Option<(u32, i64)>,
     has_executions: bool,
     has_rejects: bool,
     pub(super) has_rounding: bool,
@@ -105,6 +107,7 @@ impl Importer {
             stale: RecentOrders::default(),
             ended: RecentOrders::default(),
             pending: VecDeque::new(),
+            run_of_adds: None,
             has_executions: false,
             has_rejects: false,
             has_rounding: false,
@@ -185,7 +188,7 @@ impl Importer {
         let adjustment_ns = self.advance(row);
         self.output.times_adjusted += u64::from(adjustment_ns > 0);
         self.output.adjustment_max_ns = self.output.adjustment_max_ns.max(adjustment_ns);
-        if self.restore(row, action) {
+        if self.skip_repetition(row) || self.restore(row, action) {
             return;
         }
         match action {
@@ -207,7 +210,7 @@ impl Importer {
                 self.report(row, finding);
             }
             Action::BrokenTrade => self.break_trade(row),
-            Action::Clear => self.clear(row.instrument),
+            Action::Clear => self.clear(row),
             Action::Halt if self.halted.insert(row.instrument) => {
                 self.log.set_phase(row.instrument, TradingPhase::Halt)
             }
@@ -475,16 +478,6 @@ impl Importer {
         self.enter(row, &Command::Replace(replace));
     }
 
-    fn clear(&mut self, instrument: u32) {
-        for side in [Side::Buy, Side::Sell] {
-            while let Some(price) = self.best(instrument, side) {
-                self.queue(instrument, side, price).into_iter().for_each(|id| self.cancel(id));
-            }
-        }
-        self.unreported.clear(instrument);
-        self.stale.clear(instrument);
-    }
-
     /// Returns to continuous trading once the instrument is neither halted nor crossed.
     pub(super) fn resume_if_possible(&mut self, instrument: u32) {
         let is_suspended = self.log.engine().phase(instrument).is_some_and(|phase| phase != TradingPhase::Continuous);
@@ -505,7 +498,7 @@ impl Importer {
     }
 
     /// Returns the client order ids at a price.
-    fn queue(&self, instrument: u32, side: Side, price: i64) -> Vec<u64> {
+    pub(super) fn queue(&self, instrument: u32, side: Side, price: i64) -> Vec<u64> {
         self.log.engine().queue(instrument, side, price).map(|order| order.cl_ord_id).collect()
     }
 }
