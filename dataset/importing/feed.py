@@ -56,7 +56,7 @@ class Feed(ABC):
     crossing: ClassVar[Crossing]
     supported: ClassVar[tuple[str, ...]]
     """The options that apply to the format, besides `format` and `symbol`."""
-    passes: ClassVar[int] = 1
+    passes: int = 1
     """The number of passes over the file."""
     member: ClassVar[str] = "message"
     """Name fragment that selects the file to read when a zip archive holds several."""

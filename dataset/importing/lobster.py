@@ -1,6 +1,7 @@
 """A LOBSTER message file as a feed."""
 
 from collections.abc import Generator
+from contextlib import closing
 
 import numpy as np
 
@@ -27,16 +28,40 @@ class LobsterFeed(StockFeed):
     supported = ("date", "zone", "tick_size", "order_book", "no_order_book")
 
     def batches(self) -> Generator[np.ndarray]:
-        if (book := self._book_file()) is None:
-            yield from map(self.in_ticks, self._messages())
+        instrument, book = self.add_instrument(self.default_symbol(), self.tick_size), self._book_file()
+        if book is not None and self.options.order_book is None:
+            book = self._book_file() if (yield from self._fits(book, instrument)) else None
+        if book is None:
+            yield from map(self.in_ticks, self._messages(instrument))
             self.notes.append("without its order book file, the book lacks what changed beyond the file's levels")
         else:
-            for rows, depth in book.pair(self._messages()):
-                depth[:, ::2] = self.order_ticks(depth[:, ::2], rows["message"])
-                self.depth = depth
+            for rows, depth in book.pair(self._messages(instrument)):
+                self.depth = self._depth_in_ticks(depth, rows["message"])
                 yield self.in_ticks(rows)
             self.notes += [f"the book follows {book.path.name}, to level {book.levels}", *book.notes]
         self.add_tick_notes()
+
+    def _fits(self, book: BookFile, instrument: int) -> Generator[np.ndarray, None, bool]:
+        """Check, in a pass of its own, an order book file that the user has not named. Warn if it is unusable."""
+        self.passes = 2
+        try:
+            with closing(self._messages(instrument)) as messages:
+                for _ in book.pair(messages):
+                    yield np.zeros(0, MARKET_ROW)
+        except (ConfigError, OSError) as error:  # an error in the messages recurs in the second pass
+            self.warnings.append(f"only the messages are imported, because {error}")
+            return False
+        return True
+
+    def _depth_in_ticks(self, depth: np.ndarray, messages: np.ndarray) -> np.ndarray:
+        """Convert rows of the order book file in place, and remove the levels that are left out."""
+        depth[:, ::2] = self.order_ticks(depth[:, ::2], messages, np.resize([SELL, BUY], depth.shape[1] // 2))
+        prices, sizes = depth[:, 2::4], depth[:, 3::4]
+        if sizes[prices == 0].any():
+            sizes[prices == 0] = 0
+            order = np.argsort(prices == 0, axis=1, kind="stable")
+            prices[:], sizes[:] = np.take_along_axis(prices, order, 1), np.take_along_axis(sizes, order, 1)
+        return depth
 
     def _book_file(self) -> BookFile | None:
         if self.options.order_book is None:
@@ -45,8 +70,8 @@ class LobsterFeed(StockFeed):
             raise ConfigError("--order-book and --no-order-book exclude each other: pass one of them")
         return BookFile(self.options.order_book)
 
-    def _messages(self) -> Generator[np.ndarray]:
-        instrument = self.add_instrument(self.default_symbol(), self.tick_size)
+    def _messages(self, instrument: int) -> Generator[np.ndarray]:
+        self.messages = 0
         for numbers, lines in read_messages(self.path, self.on_open):
             rows = np.zeros(len(numbers), MARKET_ROW)
             # Only the fields of types 1 to 4 are validated.

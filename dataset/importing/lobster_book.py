@@ -18,6 +18,8 @@ from seriatim.dataset.importing.rows import BUY, Action
 from seriatim.errors import ConfigError
 
 LEVEL_COLUMNS = 4
+STRETCH_MESSAGES = 500
+"""A file that contradicts most of this many consecutive messages is out of step with them."""
 MESSAGE = re.compile(r"message(?!.*message)")
 SUFFIXES = re.compile(r"(\.(csv|txt|tsv|gz|bz2|xz|zst|zip))+$")
 SIGNS = np.zeros(max(Action) + 1, np.int64)
@@ -32,8 +34,10 @@ class BookFile:
         self.path, self._member = path, member
         self.levels = 0
         self.notes: list[str] = []
+        self._recent = np.zeros(0, np.uint64)
+        """For each of the last messages that were checked: its line if it is contradicted, or else 0."""
         self._last: np.ndarray | None = None
-        self._checked = self._contradicted = self._first_contradicted = 0
+        self._contradicted = self._first_contradicted = 0
 
     def pair(self, batches: Iterable[np.ndarray]) -> Generator[tuple[np.ndarray, np.ndarray]]:
         """Yield messages with their rows. Raises ConfigError if the file is invalid, or is not theirs."""
@@ -65,13 +69,15 @@ class BookFile:
         is_checked[0] &= self._last is not None
         lines = rows["message"][is_checked & (new - old != change)]
         self._last = book[-1:].copy()
-        self._checked += int(is_checked.sum())
         self._contradicted += len(lines)
         self._first_contradicted = self._first_contradicted or int(lines[:1].sum())
-        if 2 * self._contradicted > self._checked:
+        recent = np.concatenate((self._recent, np.where(new - old != change, rows["message"], 0)[is_checked]))
+        self._recent, length = recent[-STRETCH_MESSAGES:], min(len(recent), STRETCH_MESSAGES)
+        totals = np.concatenate(([0], np.cumsum(recent > 0)))
+        for start in np.flatnonzero(2 * (totals[length:] - totals[: len(totals) - length]) > length)[:1]:
             raise self._error(
-                f"contradicts most messages from their line {self._first_contradicted:,} on, so it lacks rows, or is "
-                "of another day, stock or number of levels"
+                f"contradicts most messages from their line {next(filter(None, recent[start:])):,} on, so one of the "
+                "files lacks rows, or it is of another day, stock or number of levels"
             )
 
     def _blocks(self) -> Generator[np.ndarray]:

@@ -6,7 +6,7 @@ from pathlib import Path
 import numpy as np
 
 from seriatim.dataset.importing.feed import Feed, ImportOptions, midnight_ns
-from seriatim.dataset.importing.rows import OFFSETS_PER_TICK, Action
+from seriatim.dataset.importing.rows import OFFSETS_PER_TICK, SELL, Action
 from seriatim.dataset.importing.ticks import set_prices
 from seriatim.dataset.times import parse_zone
 from seriatim.errors import ConfigError
@@ -14,6 +14,7 @@ from seriatim.errors import ConfigError
 PRICE_UNIT = Decimal("0.0001")
 CENT = 100
 """The exchange's tick for stocks from one dollar, in price units."""
+DOLLAR = 100 * CENT
 
 
 class StockFeed(Feed):
@@ -25,29 +26,36 @@ class StockFeed(Feed):
         if self.tick_size % PRICE_UNIT:
             raise ConfigError(f"--tick-size must be a multiple of {PRICE_UNIT}, the unit of the prices in {path}")
         self._tick = int(self.tick_size / PRICE_UNIT)
-        self._has_whole_cents, self._rounds_trades = True, False
+        self._has_whole_cents, self._rounds_trades, self._omits_bids = True, False, False
 
     def new_york_midnight_ns(self) -> int:
         """The midnight from which the timestamps count."""
         return midnight_ns(self.day(), self.options.zone or parse_zone("America/New_York"))
 
-    def order_ticks(self, prices: np.ndarray, messages: np.ndarray) -> np.ndarray:
-        """Convert the prices of visible orders, one or a row of them for each message."""
+    def order_ticks(self, prices: np.ndarray, messages: np.ndarray, sides: np.ndarray) -> np.ndarray:
+        """Convert the prices of visible orders, one or a row of them for each message.
+
+        Any stock may have bids between cents below one dollar. They get the price 0, which leaves them out.
+        """
         self._has_whole_cents = self._has_whole_cents and not (prices % CENT).any()
         if self._tick == 1:
             return prices
-        for index in np.argwhere(prices % self._tick)[:1]:
+        is_between = prices % self._tick != 0
+        for index in np.argwhere(is_between & ((prices >= DOLLAR) | (sides == SELL)))[:1]:
             raise ConfigError(
                 f"{self.path} has an order at {int(prices[tuple(index)]) * PRICE_UNIT} at message "
                 f"{messages[index[0]]:,}, which is not a multiple of {self.tick_size}: correct or omit --tick-size"
             )
-        return prices // self._tick
+        self._omits_bids |= bool(is_between.any())
+        return np.where(is_between, 0, prices // self._tick)
 
     def in_ticks(self, rows: np.ndarray) -> np.ndarray:
         """Convert the prices of rows in place."""
         if self._tick > 1 or self._has_whole_cents:
             is_order = (rows["action"] == Action.ADD) | (rows["action"] == Action.REPLACE)
-            self.order_ticks(rows["price"][is_order], rows["message"][is_order])
+            ticks = self.order_ticks(rows["price"][is_order], rows["message"][is_order], rows["side"][is_order])
+            if self._omits_bids:
+                rows["price"][is_order] = ticks * self._tick
         if self._tick > 1:
             prices = rows["price"][(rows["price"] > 0) & (rows["quantity"] > 0)]
             self._rounds_trades |= bool((prices * OFFSETS_PER_TICK % self._tick).any())
@@ -56,6 +64,8 @@ class StockFeed(Feed):
 
     def add_tick_notes(self) -> None:
         """Note what a different tick size would change."""
+        if self._omits_bids:
+            self.warnings.append(f"bids below one dollar that are not multiples of {self.tick_size} are left out")
         if self._rounds_trades:
             self.warnings.append(f"trade prices are rounded to a hundredth of the tick size {self.tick_size}")
         if self._has_whole_cents and not self.options.tick_size:

@@ -97,3 +97,29 @@ def test_the_file_is_found_beside_the_messages_or_in_their_archive(tmp_path: Pat
 )
 def test_a_wrong_file_is_named(tmp_path: Path, book: str, problem: str):
     assert problem in refusal(tmp_path, MESSAGES, "--order-book", save(tmp_path, book, "book"))
+
+
+@pytest.mark.parametrize("book", ["", BOOK[:-5], "2001000,300,999000,100\n" * 4], ids=["empty", "short", "other"])
+def test_a_wrong_file_that_was_only_found_is_ignored_with_a_warning(tmp_path: Path, book: str):
+    save(tmp_path, book, NAME.format("orderbook"))
+    file = save(tmp_path, MESSAGES, NAME.format("message"))
+    found, without = import_file(file, tmp_path / "found"), import_file(file, tmp_path / "without", "--no-order-book")
+    assert (found["outcome_hash"], found["messages"]) == (without["outcome_hash"], 4)
+    assert NAME.format("orderbook") in found["warnings"][0]
+
+
+def test_a_file_that_falls_out_of_step_late_is_refused(tmp_path: Path):
+    sizes = range(1, 1_500)
+    messages = "".join(f"1,1,{size},{size},100,1\n" for size in sizes if size != 1_100)
+    book = save(tmp_path, "".join(f"200,1,100,{size * (size + 1) // 2}\n" for size in sizes), "book")
+    assert "from their line 1,100 on" in refusal(tmp_path, messages, "--order-book", book)
+
+
+@pytest.mark.parametrize("has_book", [False, True])
+def test_a_bid_between_cents_below_a_dollar_does_not_prevent_a_tick_of_a_cent(tmp_path: Path, has_book: bool):
+    book = save(tmp_path, f"{book_row([], [(100, 5)], 2)}\n{book_row([], [(151, 7), (100, 5)], 2)}\n", "book")
+    options = ("--order-book", book) if has_book else ()
+    imported = Imported(tmp_path, "1,1,1,5,100,1\n2,1,2,7,151,1\n", "--tick-size", "0.01", *options)
+    assert [order[::2] for order in imported.orders(BUY)] == [(1, 5)]
+    assert "bids below one dollar" in imported.report["warnings"][0]
+    assert "not a multiple" in refusal(tmp_path, "1,1,1,5,151,-1\n", "--tick-size", "0.01")
