@@ -9,11 +9,12 @@ from datetime import UTC, date, datetime, tzinfo
 from random import Random
 from typing import Any
 
-from seriatim._common.virtual import not_simulated
 from seriatim.simulator.loop.scheduler import Scheduler
 
-READS_MAX = 1_000_000
-"""A program that reads the same time this often is waiting for it to change."""
+CLOCK_TAI = 11
+"""Linux's number, which some builds of Python lack."""
+LOCK_WAITERS = frozenset({"threading", "queue", "concurrent.futures._base"})
+"""Modules that time a real wait. By the virtual clock, their timeouts would never expire."""
 
 
 class VirtualClock:
@@ -21,14 +22,9 @@ class VirtualClock:
 
     def __init__(self, scheduler: Scheduler, random: Random) -> None:
         self._scheduler, self._random = scheduler, random
-        self._read_ns = self._reads = 0
 
     def time_ns(self, _: object = None) -> int:
-        now_ns = self._scheduler.now_ns()
-        self._read_ns, self._reads = now_ns, self._reads + 1 if now_ns == self._read_ns else 0
-        if self._reads == READS_MAX:
-            raise not_simulated("wait for the clock in a busy loop", "await asyncio.sleep() in that loop")
-        return now_ns
+        return self._scheduler.read_clock_ns()
 
     def time(self, _: object = None) -> float:
         return self.time_ns() / 10**9
@@ -37,9 +33,18 @@ class VirtualClock:
         return self.time_ns() - self._scheduler.boot_ns
 
     def monotonic(self, _: object) -> float:
-        return self.monotonic_ns() / 1e9
+        is_for_lock = sys._getframe(1).f_globals.get("__name__") in LOCK_WAITERS
+        return real.monotonic() if is_for_lock else self.monotonic_ns() / 1e9
 
     perf_counter, perf_counter_ns = monotonic, monotonic_ns
+
+    def clock_gettime_ns(self, _: object, clock: int) -> int:
+        if clock in (real.CLOCK_MONOTONIC, real.CLOCK_MONOTONIC_RAW, real.CLOCK_BOOTTIME):
+            return self.monotonic_ns()
+        return self.time_ns() if clock in (real.CLOCK_REALTIME, CLOCK_TAI) else real.clock_gettime_ns(clock)
+
+    def clock_gettime(self, module: object, clock: int) -> float:
+        return self.clock_gettime_ns(module, clock) / 10**9
 
     def sleep(self, _: object, seconds: float) -> None:
         """Block the program while the venue runs on."""
@@ -55,6 +60,9 @@ class VirtualClock:
 
     def ctime(self, _: object, seconds: float | None = None) -> str:
         return real.ctime(self.time() if seconds is None else seconds)
+
+    def asctime(self, _: object, moment: Any = None) -> str:
+        return real.asctime(real.localtime(self.time()) if moment is None else moment)
 
     def strftime(self, _: object, pattern: str, moment: Any = None) -> str:
         return real.strftime(pattern, real.localtime(self.time()) if moment is None else moment)

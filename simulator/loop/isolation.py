@@ -3,6 +3,7 @@
 import random
 import site
 import sys
+import uuid
 from collections.abc import Generator
 from contextlib import contextmanager
 from functools import cache
@@ -22,7 +23,7 @@ REFUSED = {
     **dict.fromkeys(["_thread.start_new_thread", "_thread.start_joinable_thread"], THREAD),
     **dict.fromkeys(["subprocess.Popen", "os.system", "os.fork", "os.forkpty", "os.posix_spawn"], PROCESS),
     **dict.fromkeys(["socket.connect", "socket.bind", "socket.sendto", "socket.getaddrinfo"], NETWORK),
-    **dict.fromkeys(["socket.gethostbyname", "socket.gethostbyaddr", "socket.getnameinfo"], NETWORK),
+    **dict.fromkeys(["socket.gethostbyname", "socket.gethostbyaddr", "socket.getnameinfo", "socket.sendmsg"], NETWORK),
     "seriatim.aeron.connect": VENUE,
 }
 """By audit event: the arguments of its error."""
@@ -42,15 +43,25 @@ def switched_to(venue: object | None, clock: object | None) -> Generator[None]:
 
 @contextmanager
 def seeded(seed: int) -> Generator[None]:
-    """Seed the global generators of `random` and NumPy, and restore them afterwards."""
+    """Seed the global generators of `random`, NumPy and `uuid7`, and restore them afterwards."""
     states = random.getstate(), np.random.get_state()
+    last_uuid = {name: vars(uuid)[name] for name in ("_last_timestamp_v7", "_last_counter_v7") if name in vars(uuid)}
+    vars(uuid).update(dict.fromkeys(last_uuid, 0))
     random.seed(seed)
     np.random.seed(seed)
     try:
         yield
     finally:
+        vars(uuid).update(last_uuid)
         random.setstate(states[0])
         np.random.set_state(states[1])
+
+
+def refuse_other_clocks() -> None:
+    """These libraries replace the same built-ins. The end of a travel would remove our substitutes for good."""
+    machine, gun = sys.modules.get("time_machine"), sys.modules.get("freezegun.api")
+    if (machine is not None and machine.escape_hatch.is_travelling()) or getattr(gun, "freeze_factories", None):
+        raise not_simulated("run under time-machine or freezegun", "remove that: the program has the venue's clock")
 
 
 @cache

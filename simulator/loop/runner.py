@@ -14,7 +14,7 @@ from seriatim._core import simulator as core
 from seriatim.client import fetch_instruments
 from seriatim.errors import ConfigError, NoAnswer
 from seriatim.simulator.loop.clock import VirtualClock
-from seriatim.simulator.loop.isolation import NETWORK, PROCESS, THREAD, seeded, switched_to
+from seriatim.simulator.loop.isolation import NETWORK, PROCESS, THREAD, refuse_other_clocks, seeded, switched_to
 from seriatim.simulator.loop.scheduler import SPINS_MAX
 from seriatim.simulator.loop.tasks import TaskScheduler
 from seriatim.simulator.loop.venue import VirtualVenue
@@ -37,10 +37,12 @@ class VirtualLoop(TaskScheduler):
     def __init__(
         self, host: core.Host, seed: int, on_alarm: Callable[[], None], connect: Connect | None = None
     ) -> None:
+        refuse_other_clocks()
         super().__init__(host, on_alarm)
         self._random, self._connect = Random(seed), connect
         self._venue, self._clock = VirtualVenue(self, self._random), VirtualClock(self, self._random)
         self._context, self._thread = copy_context(), threading.get_ident()
+        self._outer_context = copy_context()
 
     def run(self, program: Coroutine[Any, Any, T]) -> T:
         """Run a coroutine, and then cancel the tasks that it has left. Raises like `complete`."""
@@ -62,7 +64,8 @@ class VirtualLoop(TaskScheduler):
         if self.is_running():
             program.close()
             raise ConfigError("this venue already runs a program; await the coroutine there")
-        self._thread, self._hangs_at_ns = threading.get_ident(), None
+        self._thread, self._hangs_at_ns, self._failure = threading.get_ident(), None, None
+        self._inherit_context()
         main = self.create_task(program, context=self._context)
         try:
             with (
@@ -80,6 +83,13 @@ class VirtualLoop(TaskScheduler):
             for error in self.take_errors()[:1]:
                 error.add_note("This error ended a task that nobody awaited, or a callback.")
                 raise error
+
+    def _inherit_context(self) -> None:
+        """Adopt the context variables that were set since the last run, as by a synchronous fixture."""
+        before, self._outer_context = self._outer_context, copy_context()
+        for variable, value in self._outer_context.items():
+            if variable not in before or before[variable] is not value:
+                self._context.run(variable.set, value)
 
     @contextmanager
     def _interrupt_deferred(self) -> Generator[None]:

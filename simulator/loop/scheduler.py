@@ -1,7 +1,6 @@
 """The callbacks, timers and descriptors of an event loop whose clock is a host's."""
 
 import asyncio
-import math
 from collections import deque
 from collections.abc import Callable
 from contextvars import Context
@@ -24,6 +23,8 @@ that polls makes progress.
 """
 UNTIMED_S_MAX = 300
 """Time without any timer after which the program is taken to hang."""
+READS_MAX = 1_000_000
+"""A program that reads the same time this often is waiting for it to change."""
 TIMERS_PURGED_MIN = 1_024
 
 
@@ -45,9 +46,20 @@ class Scheduler(asyncio.BaseEventLoop):
         self._awaited_blocks: int | None = None
         self._spins, self._is_interrupted = 0, False
         self._hangs_at_ns: int | None = None
+        self._failure: BaseException | None = None
+        """Ends the run before the next turn."""
+        self._read_ns = self._reads = 0
+
+    def read_clock_ns(self) -> int:
+        """Return the time to the program. Raises NotSimulated if it does nothing but ask."""
+        now_ns = self.now_ns()
+        self._read_ns, self._reads = now_ns, self._reads + 1 if now_ns == self._read_ns else 0
+        if self._reads == READS_MAX:
+            raise not_simulated("wait for the clock in a busy loop", "await asyncio.sleep() in that loop")
+        return now_ns
 
     def time(self) -> float:
-        return (self.now_ns() - self.boot_ns) / 1e9
+        return (self.read_clock_ns() - self.boot_ns) / 1e9
 
     def call_at_ns(
         self, time_ns: int, callback: Any, *args: Any, context: Context | None = None
@@ -63,7 +75,10 @@ class Scheduler(asyncio.BaseEventLoop):
         return timer
 
     def call_at(self, when: float, callback: Any, *args: Any, context: Context | None = None) -> asyncio.TimerHandle:
-        return self.call_at_ns(_after(self.boot_ns, when), callback, *args, context=context)
+        time_ns = _after(self.boot_ns, when)
+        if when > self.time():  # anyio sets its timer again if rounding has made it early
+            time_ns = max(time_ns, self.now_ns() + 1)
+        return self.call_at_ns(time_ns, callback, *args, context=context)
 
     def call_later(
         self, delay: float, callback: Any, *args: Any, context: Context | None = None
@@ -127,6 +142,8 @@ class Scheduler(asyncio.BaseEventLoop):
             raise KeyboardInterrupt
 
     def _run_once(self) -> None:
+        if self._failure is not None:
+            raise self._failure
         ready, timers = self._ready, self._timers
         while timers and timers[0][2].cancelled():
             heappop(timers)
@@ -134,12 +151,17 @@ class Scheduler(asyncio.BaseEventLoop):
             until_ns, self._hangs_at_ns = timers[0][0], None
         else:
             until_ns = self._untimed_limit_ns()
-        if ready or self._stopping:
+        if ready or self._stopping or until_ns <= self.now_ns():
             self._spins += 1
-            until_ns = min(until_ns, self.now_ns() + SPIN_NS) if self._spins > SPINS_MAX else 0
+            until_ns = self._spin_end_ns(until_ns) if self._spins > SPINS_MAX else 0
         else:
             self._spins = 0
         self._turn(until_ns)
+
+    def _spin_end_ns(self, timer_ns: int) -> int:
+        """A timer that is already due does not hold the clock back: the program may poll with `call_later(0)`."""
+        now_ns = self.now_ns()
+        return timer_ns if now_ns < timer_ns < now_ns + SPIN_NS else now_ns + SPIN_NS
 
     def _turn(self, until_ns: int) -> None:
         ready, timers, now_ns = self._ready, self._timers, self._poll(until_ns, self._awaited_blocks)
@@ -169,4 +191,4 @@ def _after(start_ns: int, seconds: float) -> int:
     """Add a delay. A positive one always advances the time."""
     if seconds <= 0:
         return start_ns
-    return NEVER_NS if seconds == math.inf else min(start_ns + max(round(seconds * 1e9), 1), NEVER_NS)
+    return NEVER_NS if seconds >= NEVER_NS else min(start_ns + max(round(seconds * 1e9), 1), NEVER_NS)

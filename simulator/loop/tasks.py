@@ -5,7 +5,11 @@ from itertools import count
 from typing import Any
 
 from seriatim._core import simulator as core
-from seriatim.simulator.loop.scheduler import Scheduler
+from seriatim.simulator.loop.ordering import OrderedWeakSet, order_asyncio_sets
+from seriatim.simulator.loop.scheduler import UNTIMED_S_MAX, Scheduler
+
+RETRIEVAL_S = 1
+"""The time after an error at which the loop first looks whether anybody has retrieved it."""
 
 
 class Numbered:
@@ -28,6 +32,7 @@ class Task(Numbered, asyncio.Task[Any]):
     """A task of a `TaskScheduler`."""
 
     _log_destroy_pending: bool
+    _exception: BaseException
 
     def cancel(self, msg: Any = None) -> bool:
         """Unlike asyncio, do not count the cancel of a task that has failed as a retrieval of its error."""
@@ -39,7 +44,9 @@ class TaskScheduler(Scheduler):
 
     def __init__(self, host: core.Host, on_alarm: Any) -> None:
         super().__init__(host, on_alarm)
-        self.future_numbers = count()
+        order_asyncio_sets()
+        self._asyncgens = OrderedWeakSet()
+        self.future_numbers, self._task_numbers = count(), count(1)
         self._tasks: dict[Task, None] = {}
         """Those that run or have an unretrieved error, the oldest first."""
         self._callback_errors: list[BaseException] = []
@@ -48,22 +55,41 @@ class TaskScheduler(Scheduler):
         return Future(loop=self)
 
     def create_task(self, coro: Any, **options: Any) -> asyncio.Task[Any]:
-        if (factory := self.get_task_factory()) is not None:
-            if factory is not getattr(asyncio, "eager_task_factory", None):
-                return super().create_task(coro, **options)
+        if options.get("name") is None:
+            options["name"] = f"Task-{next(self._task_numbers)}"
+        task: Any
+        if (factory := self.get_task_factory()) is None:
+            task = Task(coro, loop=self, **options)
+        elif factory is getattr(asyncio, "eager_task_factory", None):
             options.setdefault("eager_start", True)
-        task = Task(coro, loop=self, **options)
+            task = Task(coro, loop=self, **options)
+        else:
+            task = super().create_task(coro, **options)
         self._tasks[task] = None
         task.add_done_callback(self._forget)
         return task
 
-    def _forget(self, task: Task) -> None:
+    def _forget(self, task: Task, waited_s: int = 0) -> None:
+        """Drop a task that has ended. An error that stays unretrieved ends the run, which may be polling for the task's
+        work. One that is no `Exception`, such as pytest's timeout, gets little time.
+        """
         if not task._log_traceback:
             self._tasks.pop(task, None)
+        elif not waited_s:
+            self.call_later(RETRIEVAL_S, self._forget, task, RETRIEVAL_S)
+        elif waited_s < UNTIMED_S_MAX and isinstance(task._exception, Exception):
+            self.call_later(UNTIMED_S_MAX - waited_s, self._forget, task, UNTIMED_S_MAX)
+        else:
+            self._failure = task._exception
+
+    def _fail_for_callback(self) -> None:
+        if self._callback_errors:
+            self._failure = self._callback_errors[0]
 
     def default_exception_handler(self, context: dict[str, Any]) -> None:
         if "handle" in context and "exception" in context:
             self._callback_errors.append(context["exception"])
+            self.call_later(RETRIEVAL_S, self._fail_for_callback)
         else:
             super().default_exception_handler(context)
 

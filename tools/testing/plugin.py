@@ -12,6 +12,7 @@ class and module. A failing test reports its seed and a timeline. It is then run
 minimal failing set; `--seriatim-shrink 0` turns that off.
 
 An `async def` test with that fixture runs in virtual time, with production timing, and so do its `async def` fixtures.
+With `timing="fast"` it is left to another plugin's event loop, in real time.
 
 `node_process` is a NodeProcess: a real node with `kill()`, `pause()` and `fill_disk()`. It uses only the marker's
 `durability`.
@@ -108,13 +109,21 @@ def simulated_venue(request: pytest.FixtureRequest) -> Iterator[Any]:
     seed = options["seed"]
     request.node.add_report_section("setup", "seriatim", f"seed {seed}; repeat it with --seriatim-seed {seed}")
     only_faults = request.node.stash.get(ONLY_FAULTS, request.config.getoption("--seriatim-faults"))
-    if inspect.iscoroutinefunction(test := getattr(request.node, "obj", None)):
-        request.node.stash[COROUTINE], options = test, {"timing": "production", **options}
+    if runs_in_virtual_time(request.node):
+        request.node.stash[COROUTINE], options = request.node.obj, {"timing": "production", **options}
     with SimulatedVenue(**options, only_faults=only_faults) as venue:
         request.node.stash[VENUE] = venue
         yield venue
+        del request.node.stash[VENUE]  # pytest keeps every item until it exits
         if COROUTINE in request.node.stash and not venue.has_ended:
             venue._loop.finish()
+
+
+def runs_in_virtual_time(item: Any) -> bool:
+    """True for an `async def` test of a simulated venue, unless it asks for fast timing or for anyio's trio backend."""
+    backend = item.callspec.params.get("anyio_backend") if hasattr(item, "callspec") else None
+    is_coroutine = inspect.iscoroutinefunction(getattr(item, "obj", None))
+    return is_coroutine and backend != "trio" and marker_options(item).get("timing") != "fast"
 
 
 @pytest.hookimpl(wrapper=True, tryfirst=True)
@@ -133,7 +142,7 @@ def pytest_fixture_setup(
 ) -> Generator[None, object, object]:
     """Run the `async def` fixtures of such a test on its loop. Those with a wider scope would outlive the venue."""
     is_simulated = request.scope == "function" and "simulated_venue" in request.fixturenames
-    if not (is_simulated and is_async(fixturedef.func) and is_async(getattr(request.node, "obj", None))):
+    if not (is_simulated and is_async(fixturedef.func) and runs_in_virtual_time(request.node)):
         return (yield)
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(
@@ -152,6 +161,8 @@ def pytest_runtest_makereport(
     if report.failed and call.excinfo is not None and venue is not None and not venue.has_ended:
         failure = item.stash[FAILURE] = Failure(venue.seed, call.excinfo.type, venue.injected_faults, venue.timeline())
         report.sections.append(("seriatim timeline", timeline_text(failure)))
+        if call.excinfo.typename == "NotSimulated" and any(map(item.get_closest_marker, ("asyncio", "anyio"))):
+            report.sections.append(("seriatim", 'for a real event loop, add @pytest.mark.seriatim(timing="fast")'))
     if report.failed and (module := sys.modules.get("seriatim.tools.testing.cluster_processes")):
         report.sections += [
             ("seriatim cluster logs", "\n".join(it.timeline())) for it in module.ClusterProcesses.running

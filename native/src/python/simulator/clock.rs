@@ -34,7 +34,7 @@ const fn builtin<const INDEX: usize>(owner: &'static str, name: &'static str) ->
     Builtin { owner, name, substitutes: (classic::<INDEX>, fast::<INDEX>), original: OnceLock::new() }
 }
 
-static BUILTINS: [Builtin; 16] = [
+static BUILTINS: [Builtin; 19] = [
     builtin::<0>("time", "time"),
     builtin::<1>("time", "time_ns"),
     builtin::<2>("time", "monotonic"),
@@ -51,6 +51,9 @@ static BUILTINS: [Builtin; 16] = [
     builtin::<13>("datetime:date", "today"),
     builtin::<14>("posix", "urandom"),
     builtin::<15>("_thread", "start_new_thread"),
+    builtin::<16>("time", "asctime"),
+    builtin::<17>("time", "clock_gettime"),
+    builtin::<18>("time", "clock_gettime_ns"),
 ];
 
 thread_local! {

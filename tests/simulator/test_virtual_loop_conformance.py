@@ -1,0 +1,140 @@
+"""The event loop in virtual time under the less common uses of asyncio, and beside other libraries."""
+
+import asyncio
+import queue
+import socket
+import sys
+import time
+import uuid
+from contextvars import ContextVar
+
+import anyio
+import pytest
+
+from seriatim.errors import NotSimulated
+from seriatim.simulator import SimulatedVenue
+from seriatim.simulator.loop import scheduler, tasks
+
+pytestmark = pytest.mark.seriatim(faults=())
+NUMBERS = list(range(30))
+VARIABLE = ContextVar("variable")
+
+
+def run(program):
+    with SimulatedVenue(faults=(), timing="production") as venue:
+        return venue.run_async(program)
+
+
+@pytest.mark.usefixtures("simulated_venue")
+async def test_the_order_of_awaitables_does_not_depend_on_their_addresses():
+    assert [await it for it in asyncio.as_completed([asyncio.sleep(1, number) for number in NUMBERS])] == NUMBERS
+    done, _ = await asyncio.wait([asyncio.gather(asyncio.sleep(1, number)) for number in NUMBERS])
+    assert [it.result()[0] for it in done] == [done.pop().result()[0] for _ in NUMBERS] == NUMBERS
+
+
+def test_generators_are_closed_in_order():
+    async def generate(number):
+        try:
+            yield
+        finally:
+            closed.append(number)
+
+    async def program():
+        for generator in generators:
+            await anext(generator)
+
+    closed, generators = [], [generate(number) for number in NUMBERS]
+    run(program())
+    assert closed == NUMBERS
+
+
+def test_names_do_not_depend_on_earlier_runs():
+    async def program():
+        return asyncio.current_task().get_name(), getattr(uuid, "uuid7", uuid.uuid4)()
+
+    assert run(program()) == run(program())
+
+
+@pytest.mark.usefixtures("simulated_venue")
+async def test_the_deadlines_of_anyio_expire_on_time(simulated_venue):
+    start_ns = simulated_venue.now_ns
+    for _ in range(20):
+        with anyio.move_on_after(0.1):
+            await asyncio.sleep(sys.float_info.max)
+    assert 0 <= simulated_venue.now_ns - start_ns - 2 * 10**9 <= 20
+
+
+@pytest.mark.usefixtures("simulated_venue")
+async def test_no_way_to_poll_stops_the_clock_in_silence(monkeypatch):
+    def poll():
+        loop.call_later(0, poll)
+
+    loop = asyncio.get_running_loop()
+    poll()
+    await asyncio.sleep(0.1)
+    with pytest.raises(queue.Empty):
+        queue.Queue().get(timeout=0.001)
+    monkeypatch.setattr(scheduler, "READS_MAX", 100)
+    with pytest.raises(NotSimulated, match="busy loop"):
+        _ = [loop.time() for _ in range(200)]
+
+
+@pytest.mark.parametrize("where", ["task", "factory", "callback"])
+@pytest.mark.parametrize(("error", "limit_s"), [(KeyError, 6), (pytest.fail.Exception, 2)])
+def test_an_unretrieved_error_ends_a_program_that_still_waits(monkeypatch, where, error, limit_s):
+    def fail():
+        raise error
+
+    async def work():
+        fail()
+
+    async def program():
+        loop = asyncio.get_running_loop()
+        if where == "factory":
+            loop.set_task_factory(lambda loop, coroutine, **options: asyncio.Task(coroutine, loop=loop, **options))
+        _ = loop.call_soon(fail) if where == "callback" else loop.create_task(work())
+        ends.append(await asyncio.sleep(limit_s))
+
+    ends = []
+    monkeypatch.setattr(tasks, "UNTIMED_S_MAX", 5)
+    with pytest.raises(error):
+        run(program())
+    assert not ends
+
+
+async def test_the_clocks_of_posix_are_virtual(simulated_venue):
+    assert time.clock_gettime_ns(time.CLOCK_REALTIME) == simulated_venue.now_ns
+    assert (time.clock_gettime(time.CLOCK_MONOTONIC), time.asctime()) == (time.monotonic(), time.ctime())
+
+
+@pytest.mark.parametrize(("library", "function"), [("time_machine", "travel"), ("freezegun", "freeze_time")])
+def test_another_replaced_clock_is_refused(library, function):
+    with getattr(pytest.importorskip(library), function)("2001-01-01"), pytest.raises(NotSimulated, match="freezegun"):
+        run(None)
+
+
+def test_sendmsg_is_refused():
+    async def program():
+        own.sendmsg([b""], [], 0, own.getsockname())
+
+    with socket.socket(type=socket.SOCK_DGRAM) as own:
+        own.bind(("127.0.0.1", 0))
+        with pytest.raises(NotSimulated):
+            run(program())
+
+
+def test_each_run_sees_the_context_of_its_caller():
+    async def read():
+        return VARIABLE.get()
+
+    with SimulatedVenue(faults=(), timing="production") as venue:
+        for value in range(2):
+            VARIABLE.set(value)
+            assert venue.run_async(read()) == value
+
+
+@pytest.mark.anyio
+@pytest.mark.parametrize("anyio_backend", ["asyncio"])
+@pytest.mark.seriatim(timing="fast")
+async def test_fast_timing_leaves_a_test_on_the_loop_of_another_plugin(simulated_venue):
+    assert await asyncio.to_thread(int) == simulated_venue.check().live_orders
