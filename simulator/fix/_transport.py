@@ -23,7 +23,7 @@ class StreamTransport(asyncio.Transport):
         self._loop, self._native, self._descriptor = loop, gateway._native, gateway._open()
         self._socket = SimulatedSocket(gateway, self._descriptor)
         super().__init__({"peername": gateway.address, "sockname": ("127.0.0.1", 0), "socket": self._socket})
-        self._is_closing = self._is_paused = self._is_at_end = False
+        self._is_closing = self._is_paused = self._is_at_end = self._has_sent_eof = False
         self._write_limits = 0, 0
         self._protocol: Any = protocol_factory()
         self._protocol.connection_made(self)
@@ -49,6 +49,8 @@ class StreamTransport(asyncio.Transport):
         self._watch()
 
     def write(self, data: bytes | bytearray | memoryview) -> None:
+        if self._has_sent_eof:
+            raise RuntimeError("Cannot call write() after write_eof()")
         try:
             if not self._is_closing:
                 self._socket.sendall(data)
@@ -60,6 +62,7 @@ class StreamTransport(asyncio.Transport):
 
     def write_eof(self) -> None:
         if not self._is_closing:
+            self._has_sent_eof = True
             self._socket.shutdown(socket.SHUT_WR)
 
     def get_write_buffer_size(self) -> int:

@@ -132,6 +132,8 @@ def test_a_paused_protocol_gets_its_bytes_after_it_resumes():
         await asyncio.sleep(0.1)
         assert pop_message(received).kind == "A"
         transport.write_eof()
+        with pytest.raises(RuntimeError, match="write_eof"):
+            transport.write(b"8")
         await asyncio.sleep(0.1)
         assert transport.is_closing()
 

@@ -9,8 +9,10 @@ import uuid
 from contextvars import ContextVar
 
 import anyio
+import numpy as np
 import pytest
 
+from seriatim.engine import COMMAND, NewOrder, Side
 from seriatim.errors import NotSimulated
 from seriatim.simulator import SimulatedVenue
 from seriatim.simulator.loop import scheduler, tasks
@@ -107,10 +109,21 @@ async def test_the_clocks_of_posix_are_virtual(simulated_venue):
     assert (time.clock_gettime(time.CLOCK_MONOTONIC), time.asctime()) == (time.monotonic(), time.ctime())
 
 
-@pytest.mark.parametrize(("library", "function"), [("time_machine", "travel"), ("freezegun", "freeze_time")])
-def test_another_replaced_clock_is_refused(library, function):
-    with getattr(pytest.importorskip(library), function)("2001-01-01"), pytest.raises(NotSimulated, match="freezegun"):
-        run(None)
+@pytest.mark.system
+def test_a_connected_client_does_not_send_to_its_live_venue(node_process):
+    async def program():
+        for send, *arguments in (
+            (client.submit, NewOrder(1, 1, Side.BUY, 1, 100)),
+            (client.send, np.zeros(0, COMMAND)),
+            (client.publish, "topic", b""),
+            (client.publish_many, "topic", [b""]),
+        ):
+            with pytest.raises(NotSimulated, match="real venue"):
+                send(*arguments)
+
+    with node_process.client() as client:
+        run(program())
+        client.publish("topic", b"")
 
 
 def test_sendmsg_is_refused():

@@ -9,6 +9,7 @@ mod session;
 
 use super::callback::call_in_module;
 use crate::python::error::exception;
+use crate::python::simulator::clock::is_virtual;
 use ::client::error::{Commands, Error, PublishError};
 use ::client::link::Notice;
 use client_io::connection::AeronConnection as Connection;
@@ -54,6 +55,12 @@ impl Handle {
     /// Converts seconds to a time on the link's clock.
     fn nanoseconds(&self, seconds: f64) -> i64 {
         nanoseconds(seconds)
+    }
+
+    /// Keeps a test or a backtest from sending to a live venue.
+    fn check_sender(&self) -> PyResult<()> {
+        let message = "a program in virtual time cannot send to a real venue; create its client inside the coroutine";
+        if is_virtual() { Err(exception("NotSimulated", (message,))) } else { Ok(()) }
     }
 
     fn waits(&self) -> bool {

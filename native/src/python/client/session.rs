@@ -103,6 +103,7 @@ impl Session {
     }
 
     fn send(&self, rows: Buffer<CommandRow>) -> PyResult<Option<usize>> {
+        self.0.handle.check_sender()?;
         let OwnedSlot { handle, slot } = &*self.0;
         handle.with(|link, now_ns| match link.is_writable(*slot, now_ns)? {
             true => Ok(Some(link.send_rows(*slot, &rows))),
@@ -112,6 +113,7 @@ impl Session {
     }
 
     fn send_encoded(&self, commands: Vec<Bound<'_, PyBytes>>) -> PyResult<(u64, usize)> {
+        self.0.handle.check_sender()?;
         let OwnedSlot { handle, slot } = &*self.0;
         let commands: Vec<_> = commands.iter().map(|command| command.as_bytes()).collect();
         handle.with(|link, now_ns| {
@@ -142,11 +144,13 @@ impl Session {
         next_in: &Bound<PyAny>,
         awaits_response: bool,
     ) -> PyResult<Request> {
+        self.0.handle.check_sender()?;
         let body = Body::of(message, OriginArguments { key, key_life_s, next_in })?;
         Ok(self.request(Goal::Capacity(self.0.slot), None, NextStep::Send { body, awaits_response }))
     }
 
     fn batch(&self, topic: &str, key: Option<TimedKey>) -> PyResult<Batch> {
+        self.0.handle.check_sender()?;
         Batch::begin(&self.0, topic, key)
     }
 

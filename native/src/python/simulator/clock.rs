@@ -61,6 +61,11 @@ thread_local! {
     static CLOCK: Cell<Object> = const { Cell::new(null_mut()) };
 }
 
+/// True while this thread runs a program in virtual time.
+pub fn is_virtual() -> bool {
+    !CLOCK.get().is_null()
+}
+
 #[pyfunction]
 pub fn set_clock<'py>(py: Python<'py>, clock: Option<Bound<'py, PyAny>>) -> PyResult<Option<Bound<'py, PyAny>>> {
     for builtin in BUILTINS.iter().filter(|builtin| builtin.original.get().is_none()) {

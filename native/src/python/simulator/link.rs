@@ -64,6 +64,10 @@ impl Handle {
         nanoseconds(seconds * self.clock_rate as f64)
     }
 
+    fn check_sender(&self) -> PyResult<()> {
+        Ok(())
+    }
+
     fn waits(&self) -> bool {
         true
     }

@@ -1,7 +1,7 @@
 //! `seriatim._core.simulator`: complete runs, and venues whose clients the caller drives.
 
 mod backtest;
-mod clock;
+pub(super) mod clock;
 mod fix;
 mod host;
 mod link;
