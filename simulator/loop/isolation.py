@@ -46,13 +46,13 @@ def seeded(seed: int) -> Generator[None]:
     """Seed the global generators of `random`, NumPy and `uuid7`, and restore them afterwards."""
     states = random.getstate(), np.random.get_state()
     last_uuid = {name: vars(uuid)[name] for name in ("_last_timestamp_v7", "_last_counter_v7") if name in vars(uuid)}
-    vars(uuid).update(dict.fromkeys(last_uuid, 0))
+    uuid.__dict__.update(dict.fromkeys(last_uuid, 0))
     random.seed(seed)
     np.random.seed(seed)
     try:
         yield
     finally:
-        vars(uuid).update(last_uuid)
+        uuid.__dict__.update(last_uuid)
         random.setstate(states[0])
         np.random.set_state(states[1])
 

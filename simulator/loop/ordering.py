@@ -48,7 +48,7 @@ def order_asyncio_sets() -> None:
 
     They put coroutines and futures into a `set` before the loop sees them, so that name is the only seam.
     """
-    vars(asyncio.tasks)["set"] = _new_set
+    asyncio.tasks.__dict__["set"] = _new_set
 
 
 def _new_set(items: Iterable[Any] = ()) -> set[Any]:

@@ -32,7 +32,6 @@ class Task(Numbered, asyncio.Task[Any]):
     """A task of a `TaskScheduler`."""
 
     _log_destroy_pending: bool
-    _exception: BaseException
 
     def cancel(self, msg: Any = None) -> bool:
         """Unlike asyncio, do not count the cancel of a task that has failed as a retrieval of its error."""
