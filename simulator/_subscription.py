@@ -11,14 +11,13 @@ from seriatim.recorder.follow.arguments import check_start
 from seriatim.recorder.follow.bus_request import BusRequest
 from seriatim.recorder.follow.subscription import Start, Subscription, T, checked_timeout
 from seriatim.simulator._log import SimulatedLog
-from seriatim.simulator.client import TIMEOUT_S
 
 if TYPE_CHECKING:
     from seriatim.simulator.venue import SimulatedVenue
 
 
 class SimulatedSubscription(Subscription[T]):
-    """A wait advances virtual time. Without a timeout it raises NoAnswer after `TIMEOUT_S`, so that no test hangs."""
+    """A wait advances virtual time. Without a timeout it raises NoAnswer like `run_until`, so that no test hangs."""
 
     def __init__(
         self, venue: "SimulatedVenue", topics: Sequence[str], start: Start, *, events: bool = False, recipient: int = 0
@@ -28,10 +27,10 @@ class SimulatedSubscription(Subscription[T]):
 
     def _fill(self, timeout_s: float | None) -> bool:
         poll = partial(super()._fill, 0)
-        wait_s = TIMEOUT_S if timeout_s is None else checked_timeout(timeout_s)
+        wait_s = self._venue._timing.wait_s if timeout_s is None else checked_timeout(timeout_s)
         self._venue._advance(wait_s, lambda: poll() or self._is_stopped)
         if not (has_item := poll()) and timeout_s is None and not self._is_stopped:
-            raise NoAnswer(f"seed {self._venue.seed}: no message arrived within {TIMEOUT_S} virtual seconds")
+            raise NoAnswer(f"seed {self._venue.seed}: no message arrived within {wait_s} virtual seconds")
         return has_item
 
 

@@ -72,7 +72,7 @@ class SimulatedClient(Client):
                 self._session.log_on().finish()
             except BaseException as error:
                 self._link.close()
-                if self.venue.has_ended or self.venue.now_ns - start_ns >= _retry_ns(error):
+                if self.venue.has_ended or self.venue.now_ns - start_ns >= _retry_ns(error, self.config.reconnect_s):
                     raise
 
     def close(self) -> None:
@@ -130,9 +130,9 @@ def orders_of(host: core.Host, session: int) -> SessionOrders:
     return SessionOrders(np.frombuffer(found[0], LIVE_ORDER), LastEvent(found[1]))
 
 
-def _retry_ns(error: BaseException) -> float:
+def _retry_ns(error: BaseException, reconnect_s: float) -> float:
     """Return how long to retry the first logon after this error."""
     reason = error.reason if isinstance(error, LogonRefused) else None
     if isinstance(error, Disconnected) or reason == RefusalReason.INTAKE_STOPPED:
-        return TIMEOUT_S * 1e9
+        return reconnect_s * 1e9
     return YIELD_NS if reason == RefusalReason.SESSION_IN_USE else 0

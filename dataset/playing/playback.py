@@ -101,11 +101,11 @@ class Playback:
             if end > position:
                 self._note_lag(-wait_s)
                 if rows["kind"][position] == 0:
-                    self._submit(bodies.popleft())
-                    sent = 1
+                    sent = int(self._submit(bodies.popleft()))
+                    position += 1
                 else:
                     sent = client.send(rows[position:end])
-                position += sent
+                    position += sent
                 while precautions and precautions[0] < position:
                     self._precautions.add(client.next_number - position + precautions.popleft())
                     sent -= 1
@@ -115,26 +115,27 @@ class Playback:
                 client.wait(min(wait_s, WAIT_MAX_S) if wait_s > 0 else WAIT_MAX_S)
             self._poll()
 
-    def _submit(self, body: bytes) -> None:
-        """Send an encoded command. Raises ConfigError for the first `SetPhase` if the user may not send it."""
+    def _submit(self, body: bytes) -> bool:
+        """Send an encoded command; False if it is left out. Raises ConfigError if the user may not set a phase."""
         template = int.from_bytes(body[TEMPLATE_ID], "little")
         if template in self._is_allowed or template not in (SetPhase.TEMPLATE_ID, ReportTrade.TEMPLATE_ID):
-            if self._is_allowed.get(template, True):
+            if is_allowed := self._is_allowed.get(template, True):
                 self._client.submit(body)
-            return
+            return is_allowed
         try:
             self._count(np.asarray(administer(self._client, body)))
         except CommandRejected as error:
             if template == ReportTrade.TEMPLATE_ID:
                 log.warning("reported trades are left out; the book is unaffected", reason=reject_text(error.reason))
                 self._is_allowed[template] = False
-                return
+                return False
             # In the wrong phase, the orders that an auction collects would trade with each other.
             raise ConfigError(
                 f"the venue refused a trading phase change from the journal: {reject_text(error.reason)}; "
                 "play as a user with the role administer"
             ) from None
         self._is_allowed[template] = True
+        return True
 
     def _due(self, times_ns: np.ndarray, position: int) -> tuple[int, float]:
         """The index after the last due row, and the seconds until row `position` is due; negative if it is late."""

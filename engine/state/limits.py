@@ -41,7 +41,7 @@ RISK_ENTRIES_OWN_MAX = 32_768
 RATE_INTERVAL_MIN_NS = 1_000_000
 RATE_INTERVAL_MAX_NS = 3_600_000_000_000
 GRACE_MAX_NS = 86_400_000_000_000
-
-add_aliases(globals())
 PRICE_OFFSET_MAX = 50
 """Half a tick, in the hundredths of a reported trade's price offset."""
+
+add_aliases(globals())

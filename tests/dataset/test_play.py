@@ -222,7 +222,8 @@ def test_a_user_who_cannot_set_phases_is_stopped_before_a_crossed_book_trades(tm
                 report = ReportTrade(1, 5, 1, TradeKind.HIDDEN)
                 for command in Instrument(1, "OAK", Decimal(1), Decimal(1)), report, report:
                     venue.send(1, command)
-            assert play(node, venue.folder, *desk)["rejected"] == {}
+            played = play(node, venue.folder, *desk)
+            assert (played["commands"], played["rejected"]) == (0, {})
             assert "the role administer" in error_of("journal", "play", journal, "--aeron-dir", node.aeron_dir, *desk)
         node.stop()
         assert (trades(node.journal, 1, "cl_ord_id"), books(node.journal)["OAK"][:2]) == ([], [[], []])

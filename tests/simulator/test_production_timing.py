@@ -113,6 +113,14 @@ def test_a_cluster_file_gives_the_members_and_the_election_timeout(tmp_path: Pat
             assert 1_800 < elapsed_ms(venue, client.call, order(1)) < 3_000
 
 
+def test_a_subscription_outlasts_a_slow_election(tmp_path: Path):
+    with calm_venue(timing=cluster_file(tmp_path, 3, "election-timeout-ms = 15000")) as (venue, client):
+        events = venue.subscribe(start="now", events=True)
+        venue.pause(venue.leader())
+        client.submit(order(1))
+        assert elapsed_ms(venue, events.receive) > 12_000
+
+
 def test_a_cluster_file_gives_the_stall_timeout(tmp_path: Path):
     with calm_venue(timing=str(cluster_file(tmp_path, 3, "stall-timeout-ms = 3000"))) as (venue, client):
         venue.advance(0.5)
@@ -201,7 +209,7 @@ def trade(venue: SimulatedVenue) -> Counter[str]:
 def test_a_correct_client_survives_frequent_faults(
     nodes: int, failovers: float, seeds: int, monkeypatch: pytest.MonkeyPatch
 ):
-    monkeypatch.setattr("seriatim.simulator.client._retry_ns", lambda _: 0)  # as in the ordinary `connect`
+    monkeypatch.setattr("seriatim.simulator.client._retry_ns", lambda *_: 0)  # as in the ordinary `connect`
     runs = []
     for seed in range(seeds):
         with SimulatedVenue(seed, nodes=nodes, timing="production") as venue:

@@ -13,9 +13,9 @@ import click
 
 from seriatim._common.extras import optional_extra
 from seriatim._common.numbers import U64_MAX
-from seriatim.dataset.times import Moment, PartialTime
+from seriatim.dataset.times import Moment
 from seriatim.tools.journal.options import JOURNAL, KEY_FILE
-from seriatim.tools.options.moments import range_options
+from seriatim.tools.options.moments import range_options, typed_zone
 from seriatim.tools.options.param_types import Duration, Integer, NonEmptyPath
 from seriatim.tools.options.shared import option
 from seriatim.tools.output import progress
@@ -90,8 +90,7 @@ def backtest_command(
             from seriatim.dataset.backtesting.plot import check_path  # noqa: PLC0415 - optional
 
             check_path(plot)
-    typed_zone = next((each.zone for each in (since, until) if isinstance(each, PartialTime) and each.zone), None)
-    journal = open_journal(folder, since, until, key_file=key_file, zone=zone or typed_zone)
+    journal = open_journal(folder, since, until, key_file=key_file, zone=zone or typed_zone(since, until))
     with progress("backtesting", 1) as advance_to, redirect_stdout(sys.stderr if as_json else sys.stdout):
         journal.source.on_progress = lambda seq, last_seq: advance_to(seq / max(last_seq, 1))
         result = backtest(journal, partial(run_program, program, arguments), out=out, **options)

@@ -8,7 +8,7 @@ import click
 from seriatim._common.extras import optional_extra
 from seriatim.dataset.times import Moment, PartialTime, format_time, parse_zone
 from seriatim.tools.journal.options import JOURNAL, KEY_FILE
-from seriatim.tools.options.moments import journal_range, range_options
+from seriatim.tools.options.moments import journal_range, range_options, typed_zone
 from seriatim.tools.options.param_types import NonEmptyPath
 from seriatim.tools.options.shared import json_option, option
 from seriatim.tools.output import emit, replacing
@@ -49,8 +49,7 @@ def plot_command(
     path = path or Path(f"{folder.resolve().name}.png")
     if path.suffix.lower() not in SUFFIXES:
         raise click.UsageError(f"FILE must end in .png or .html, but is {path}")
-    typed_zone = next((each.zone for each in (since, until) if isinstance(each, PartialTime) and each.zone), UTC)
-    axis_zone = typed_zone if zone is None else parse_zone(zone)
+    axis_zone = (typed_zone(since, until) or UTC) if zone is None else parse_zone(zone)
     since, until = (each.in_zone(axis_zone) if isinstance(each, PartialTime) else each for each in (since, until))
     with optional_extra("plot"):
         from seriatim.dataset.chart import draw, render  # noqa: PLC0415 - optional

@@ -2,13 +2,14 @@
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from datetime import tzinfo
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
 
 from seriatim.auth.keys import read_key
-from seriatim.dataset.times import Moment, parse_moment
+from seriatim.dataset.times import Moment, PartialTime, parse_moment
 from seriatim.errors import InvalidMoment
 from seriatim.tools.options.shared import option, stacked
 from seriatim.tools.output import progress
@@ -36,6 +37,11 @@ range_options = stacked(
     option("--since", type=SeqOrTime(), help=f"Start at this moment: {FORMS}."),
     option("--until", type=SeqOrTime(), help="End at this moment, inclusive."),
 )
+
+
+def typed_zone(*moments: Moment | None) -> tzinfo | None:
+    """The first time zone that these options name."""
+    return next((each.zone for each in moments if isinstance(each, PartialTime) and each.zone), None)
 
 
 @contextmanager
