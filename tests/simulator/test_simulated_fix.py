@@ -305,3 +305,16 @@ def test_seeded_faults_are_numbered_and_can_be_selected(timing):
     selected, timeline = faults([number])
     assert selected == {number: name}
     assert f"{name}, gateway 1" in timeline
+
+
+def test_a_kill_closes_an_idle_connection_and_resets_a_busy_one():
+    with oak_venue() as venue:
+        gateway = venue.fix_gateway()
+        with gateway.connect() as idle, gateway.connect() as busy:
+            busy.sendall(b"8=FIX")
+            gateway.kill()
+            assert idle.recv(1) == b""
+            with pytest.raises(ConnectionResetError):
+                busy.recv(1)
+            with pytest.raises(ConnectionResetError):
+                idle.sendall(b"8=FIX")

@@ -60,7 +60,9 @@ impl Process {
 
     /// Ends the process without a logout or a logoff. Commands in transit may still reach the venue.
     pub fn kill(mut self, context: &mut Context) {
-        self.cut(context.now_ns, 0, 0);
+        for connection in self.machine.connections.borrow().values() {
+            connection.borrow_mut().abandon(context.now_ns);
+        }
         drop(self.entry);
         self.wire.is_held = true; // so the venue notices only the silence
         self.wire.carry(&mut SimulatedTransport::new(Random::new(0)), context, |_, _| {});

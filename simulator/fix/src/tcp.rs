@@ -121,6 +121,24 @@ impl TcpConnection {
         self.down.cut(now_ns, client_delay_ns);
     }
 
+    /// Ends the connection of a killed gateway. The kernel closes an idle one without a reset.
+    pub fn abandon(&mut self, now_ns: i64) {
+        if self.up.unread_bytes + self.down.unread_bytes == 0 {
+            self.up.cut(now_ns, 0);
+            self.down.close(now_ns);
+        } else {
+            self.cut(now_ns, 0, 0);
+        }
+    }
+
+    /// Sends the client's bytes. An abandoned connection responds with a reset.
+    pub fn send_up(&mut self, bytes: &[u8], now_ns: i64) {
+        self.up.send(bytes, now_ns);
+        if let (Some((_, End::Reset)), Some((_, End::Closed))) = (self.up.end, self.down.end) {
+            self.down.cut(now_ns, 0);
+        }
+    }
+
     /// Returns the time at which the gateway has something to read.
     pub fn gateway_due_ns(&self) -> i64 {
         if self.is_read_to_end { i64::MAX } else { self.up.due_ns() }

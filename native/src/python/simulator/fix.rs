@@ -160,7 +160,7 @@ impl FixGateways {
     fn send(&self, descriptor: i64, data: &[u8]) -> PyResult<()> {
         self.with(|it, venue| {
             let mut connection = it.connection(descriptor);
-            connection.up.send(data, venue.now_ns());
+            connection.send_up(data, venue.now_ns());
             if connection.down.is_reset(venue.now_ns()) { Err(reset_error()) } else { Ok(()) }
         })?
     }
