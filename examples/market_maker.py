@@ -15,21 +15,22 @@ INSTRUMENT, FIRST_PRICE, HALF_SPREAD, QUANTITY = 1, 10_000, 5, 10
 class MarketMaker:
     def __init__(self, client: AsyncClient, feed: AsyncReceiver) -> None:
         self.client, self.feed, self.ids = client, feed, count(1)
-        self.last_price, self.position, self.is_stale = FIRST_PRICE, 0, asyncio.Event()
+        self.first_price, self.last_price, self.position, self.is_stale = 0, 0, 0, asyncio.Event()
 
     async def follow_trades(self) -> None:
         async for _ in self.feed:
-            day = self.feed.statistics(INSTRUMENT)
-            if self.feed.is_current and day and (price := day.last or FIRST_PRICE) != self.last_price:
-                self.last_price = price
-                self.is_stale.set()
+            if self.feed.is_current and (day := self.feed.statistics(INSTRUMENT)):
+                best = (int(level["price"]) for side in Side for level in self.feed.levels(INSTRUMENT, side, 1))
+                self.first_price = self.first_price or next(best, FIRST_PRICE)  # until something trades
+                if (price := day.last or self.first_price) != self.last_price:
+                    self.last_price = price
+                    self.is_stale.set()
 
     async def follow_fills(self) -> None:
         async for event in self.client:
             match event:
                 case Filled(side=side, quantity=quantity) | TradeBusted(side=side, quantity=quantity):
-                    bought = quantity if side == Side.BUY else -quantity
-                    self.position += bought if isinstance(event, Filled) else -bought
+                    self.position += quantity if (side == Side.BUY) == isinstance(event, Filled) else -quantity
                     self.is_stale.set()
                 case engine.Cancelled(reason=CancelReason.DISCONNECTED):
                     self.is_stale.set()
@@ -37,13 +38,12 @@ class MarketMaker:
                     print(event, flush=True)
 
     async def quote(self) -> None:
-        while True:
+        while await self.is_stale.wait():
             self.is_stale.clear()
             mid = self.last_price - self.position // QUANTITY
             await self.client.submit(MassCancel(INSTRUMENT))
             for side, price in (Side.BUY, mid - HALF_SPREAD), (Side.SELL, mid + HALF_SPREAD):
                 await self.client.submit(NewOrder(next(self.ids), INSTRUMENT, side, QUANTITY, price, post_only=True))
-            await self.is_stale.wait()
 
 
 async def main() -> None:

@@ -42,10 +42,10 @@ BUGS = {
     },
     "misses that a disconnect cancelled its quotes": {"reason=CancelReason.DISCONNECTED": "reason=None"},
     "loses a fill while it waits for responses": {
-        "await self.is_stale.wait()": """await asyncio.sleep(0.02)
+        SUBMIT: f"""{SUBMIT}
+            await asyncio.sleep(0.02)
             if self.client.answered < self.client.next_number - 1:
-                await self.client.wait_all()
-            await self.is_stale.wait()"""
+                await self.client.wait_all()"""
     },
     "opens a new session after a timeout": {
         CANCEL: """try:

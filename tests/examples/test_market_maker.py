@@ -8,9 +8,11 @@ from pathlib import Path
 
 import pytest
 
+from seriatim import backtest
 from seriatim.engine import BustTrade, NewOrder, Side
 from seriatim.marketdata import Receiver
-from tests.examples.market_maker_campaign import BUGS, PROGRAM, failures
+from tests.command_line import output_of
+from tests.examples.market_maker_campaign import BUGS, PROGRAM, failures, load
 from tests.marketdata.market_help import market
 from tests.waiting import TIMEOUT_S, wait_for
 
@@ -66,3 +68,14 @@ def test_it_survives_simulated_faults(seeds: int):
 def test_a_planted_bug_is_found_within_30_seeds_and_only_with_faults(bug: str):
     seed, _ = next(failures(bug, 30))
     assert list(failures(bug, seed + 1, faults=())) == []
+
+
+def test_before_the_first_trade_it_takes_its_price_from_the_book(tmp_path: Path):
+    (tmp_path / "oak.csv").write_text(
+        "time,id,action,side,price,quantity\n"
+        "2024-03-01T14:30:00Z,1,add,sell,585.91,7\n"
+        "2024-03-01T14:30:01Z,2,add,buy,585.33,7\n"
+    )
+    output_of("journal", "import", tmp_path / "oak.csv", tmp_path / "oak")
+    totals = backtest(tmp_path / "oak", load()).summary["OAK"]
+    assert (totals.orders, totals.fills) == (2, 0)
