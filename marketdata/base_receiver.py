@@ -137,14 +137,14 @@ class BaseReceiver:
     def live_publishers(self) -> int:
         """The number of publishers that have sent on this receiver's feed in the last two seconds."""
         if self._virtual_line is not None:
-            return int(self._virtual_line.is_open)
+            return int(self._virtual_line.is_live)
         return 0 if self._streams is None else sum(line.is_live for line in self._streams.lines)
 
     @property
     def is_silent(self) -> bool:
         """True if nothing has been received for two seconds, or nothing at all through the current media driver."""
         if self._virtual_line is not None:
-            return not self._virtual_line.is_open
+            return not self._virtual_line.is_live
         self._check_not_forked()
         streams = self._link.service
         return streams is None or streams.is_silent

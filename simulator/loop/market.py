@@ -1,10 +1,11 @@
 """The public feed of a host, for the receivers of a program in virtual time."""
 
-import asyncio
+from asyncio import CancelledError
 
 import numpy as np
 
 from seriatim.marketdata import Books, MarketReplica
+from seriatim.marketdata.line import SILENCE_S
 from seriatim.simulator.loop.scheduler import Scheduler
 from seriatim.simulator.receiver import FEED
 
@@ -42,6 +43,7 @@ class Line:
         """The arguments of `Books.take`."""
         self._is_observed = getattr(books.take, "__func__", None) is not Books.take
         self.is_open = False
+        self._now_ns, self._heard_ns, self._waiting_tasks = publisher.scheduler.now_ns, 0, 0
 
     def open(self) -> None:
         """Join the feed, unless the line has done so."""
@@ -63,6 +65,12 @@ class Line:
             else:
                 self._books._native.take(packets, 0)
         self.unread.clear()
+        self._heard_ns = self._now_ns()
+
+    @property
+    def is_live(self) -> bool:
+        """False once nobody has read for `SILENCE_S`. A task that waits on a real line reads its heartbeats."""
+        return self.is_open and (self._waiting_tasks > 0 or self._now_ns() - self._heard_ns <= SILENCE_S * 1e9)
 
     @property
     def is_drained(self) -> bool:
@@ -71,9 +79,16 @@ class Line:
             self.is_open and not self.unread and self._publisher.blocks == self._publisher.scheduler.host.block_count()
         )
 
-    def readable(self) -> asyncio.Future[None]:
-        """Return a future that is done when `receive` is due again."""
-        return self._publisher.scheduler.log_grown(self._publisher.blocks)
+    async def readable(self) -> None:
+        """Wait until `receive` is due again."""
+        self._waiting_tasks += 1
+        try:
+            await self._publisher.scheduler.log_grown(self._publisher.blocks)
+        except CancelledError:
+            self._heard_ns = self._now_ns()
+            raise
+        finally:
+            self._waiting_tasks -= 1
 
     def close(self) -> None:
         """Leave the feed."""

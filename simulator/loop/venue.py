@@ -95,6 +95,13 @@ class VirtualVenue:
             if (found := orders_of(self._host, session)).last_event.number >= known_event:
                 return found
 
+    def blocking_orders(self, session: int, known_event: int) -> SessionOrders:
+        """Like `orders`, but no other task runs meanwhile."""
+        while True:
+            self._scheduler.block(QUERY_S)
+            if (found := orders_of(self._host, session)).last_event.number >= known_event:
+                return found
+
     async def reply(self, client: BaseClient, seq: int) -> SequencedMessage:
         """Wait for the first reply to a client's request."""
         replies = Subscription[SequencedMessage](self.bus, (), start=seq, recipient=client.session)

@@ -272,3 +272,26 @@ async def test_queries_subscriptions_and_requests(client, simulated_venue):
         with Client() as blocking:
             blocking.publish("echo", b"new")
         assert (await anext(messages)).payload == b"new"
+
+
+@pytest.mark.usefixtures("simulated_venue", "client")
+async def test_a_receiver_is_current_only_while_it_is_read():
+    async with AsyncReceiver() as feed:
+        await feed.wait_until_current()
+        reader = asyncio.create_task(asyncio.wait_for(anext(feed), 4))
+        await asyncio.sleep(3)
+        assert feed.is_current
+        with pytest.raises(TimeoutError):
+            await reader
+        assert feed.is_current
+        await asyncio.sleep(2.1)
+        assert (feed.is_current, feed.live_publishers) == (False, 0)
+        await feed.poll()
+        assert feed.is_current
+
+
+@pytest.mark.usefixtures("simulated_venue", "client")
+async def test_a_blocking_client_queries_its_orders():
+    with Client() as blocking:
+        blocking.call(NewOrder(7, 1, Side.BUY, 1, 100))
+        assert blocking.orders().orders["cl_ord_id"].tolist() == [7]

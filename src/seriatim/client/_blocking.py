@@ -218,4 +218,6 @@ class Client(BaseClient):
         Raises NoRecorder if there is no recorder, and NoAnswer if the recorder does not reach that event in time.
         """
         last_known = LastEvent(*self._session.last_known_event)
+        if self._virtual is not None:
+            return self._virtual.blocking_orders(self.session, last_known.number)
         return live_orders(self._link.recorder_config(), self.session, last_known)

@@ -13,7 +13,7 @@ def live_orders(config: ClientConfig, session: int, known: LastEvent) -> Session
 
     Raises NoRecorder, NoAnswer or FollowRefused.
     """
-    require_real_time("call the blocking orders()", "use AsyncClient")
+    require_real_time("query a real recorder", "create its clients after it has started")
 
     def request(correlation_id: int, proof: bytes) -> OrdersRequest:
         return OrdersRequest(
