@@ -414,7 +414,6 @@ impl Host for ControlledWorld {
         session.events().since(first).for_each(|row| push(Entry::Event(client, *row)));
     }
 
-    /// Returns true if the caller's services need a turn before the next step.
     fn take_ready(&mut self, ready: &mut Vec<i64>) {
         self.guest.iter_mut().for_each(|guest| guest.take_ready(self.world.now_ns(), ready));
     }
