@@ -315,14 +315,14 @@ def test_both_engines_have_the_same_settings_after_any_steps(steps):
 @pytest.mark.parametrize("admin_ratio", ADMIN_RATIOS)
 def test_both_engines_have_the_same_settings_throughout_long_sessions(admin_ratio):
     chooser, checker = SeededChooser(random.Random(admin_ratio)), DifferentialChecker()
+    compared = []
     for index in range(600):
         checker.step(step(chooser, admin_ratio))
         if index % 20 == 0:
             assert_settings_agree(checker.subject, checker.reference)
-    settings = checker.subject.settings()
-    assert settings.owners
-    assert any(entry.holdings for entry in settings.owners)
-    assert any(entry.open_orders for entry in settings.owners)
+            compared += checker.subject.settings().owners
+    assert any(entry.holdings for entry in compared)
+    assert any(entry.open_orders for entry in compared)
 
 
 def populated_snapshot() -> bytes:

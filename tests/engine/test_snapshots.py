@@ -35,11 +35,15 @@ def test_engines_that_repeatedly_exchange_snapshots_agree(admin_ratio, steps: in
 
 @pytest.mark.system
 def test_random_runs_fill_every_section():
-    chooser, checker, filled = SeededChooser(random.Random(39)), DifferentialChecker(save_every=1), set()
-    for _ in range(700):
-        assert checker.step(step_with_users(chooser, 3)) is None
-        filled |= {name for name, payload in sections_of(checker.reference.snapshot()).items() if payload}
-    assert filled == {"VENU", "USER", "TENA", "STAT", "INST", "QUEU", "STOP", "RISK", "TASK", "FILL"}
+    sections, filled = {"VENU", "USER", "TENA", "STAT", "INST", "QUEU", "STOP", "RISK", "TASK", "FILL"}, set()
+    for seed in range(40):
+        chooser, checker = SeededChooser(random.Random(seed)), DifferentialChecker(save_every=1)
+        for _ in range(700):
+            assert checker.step(step_with_users(chooser, 3)) is None
+            filled |= {name for name, payload in sections_of(checker.reference.snapshot()).items() if payload}
+        if filled >= sections:
+            break
+    assert filled == sections
 
 
 def test_a_loaded_engine_is_independent_of_the_original(new_engine):

@@ -117,6 +117,8 @@ def test_every_journal_command_works_on_a_truncated_journal(venue_folder: Path):
     assert run("plot", journal, venue_folder / "plot.png")["intervals"]
     assert "what was truncated" in error_of("journal", "report", journal)  # a partial day would look complete
     run("diff", journal, copy)
+    (program := venue_folder / "idle_strategy.py").write_text("async def main(): ...\n")
+    assert run("backtest", journal, program)["hash"]
     output_of("keygen", "--seal", key := venue_folder / "seal.key")
     run("seal", journal, seal := venue_folder / "day.seal", "--signing-key", key)
     assert run("verify", journal, "--seal", seal, "--public-key", f"{key}.pub")["seal_holds"]
