@@ -208,6 +208,7 @@ async def test_fails(simulated_venue, client):
 
 @pytest.mark.system
 def test_async_tests_and_fixtures_run_in_virtual_time_and_shrink(tmp_path: Path):
-    output = run_pytest(tmp_path, ASYNC_TESTS, "-Werror", "--seriatim-shrink", "200")
+    warnings = "-Werror", "-Wignore::pytest.PytestAssertRewriteWarning"  # an editable install causes that one
+    output = run_pytest(tmp_path, ASYNC_TESTS, *warnings, "--seriatim-shrink", "200")
     assert "1 failed, 2 passed in" in output, output
     assert re.search(r"it fails with 1 of \d+ faults", output)
