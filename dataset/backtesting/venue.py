@@ -1,4 +1,4 @@
-"""`RecordedVenue`: feeds a recording to the native venue of `dataset/backtest`, and writes the resulting journal."""
+"""`RecordedVenue`: feeds a recording to the native venue in `src/`, and writes the resulting journal."""
 
 import os
 from collections import Counter
