@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 
 TIMEOUT_S = 12.0
 """Timeout, in virtual seconds, for any wait and for the venue to settle under fast timing."""
+RECORDER_STOPPED = "the simulated recorder is stopped; call start_recorder()"
 STEPS_PER_POLL = 20
 YIELD_NS = 200_000_000
 """Time for which a logon with `yields` is retried: long enough for a node to notice that the other client is gone."""
@@ -126,7 +127,7 @@ class SimulatedClient(Client):
 def orders_of(host: core.Host, session: int) -> SessionOrders:
     """Return a session's live orders in the committed log. Raises NoRecorder."""
     if (found := host.orders(session)) is None:
-        raise NoRecorder("the simulated recorder is stopped; call start_recorder()")
+        raise NoRecorder(RECORDER_STOPPED)
     return SessionOrders(np.frombuffer(found[0], LIVE_ORDER), LastEvent(found[1]))
 
 

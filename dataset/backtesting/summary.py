@@ -1,6 +1,6 @@
 """Reads a program's orders and fills from the journal of a backtest, and totals them."""
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterator
 from decimal import Context, Decimal, localcontext
 
@@ -24,6 +24,9 @@ class ProgramActivity:
     def __init__(self, journal: Journal) -> None:
         self._instruments = table = instruments_at(journal.source, journal.last_seq)
         self._current = current_ids(table)
+        self._ids_by_latest = defaultdict[int, list[int]](list)
+        for each, latest in self._current.items():
+            self._ids_by_latest[latest].append(each)
         all_terms = *table, *(table[each] for each in table.retired)
         places = (-int(size.as_tuple().exponent) for each in all_terms for size in (each.tick_size, each.lot_size))
         self.journal = Journal(journal.source, max([DECIMALS, *places]))
@@ -68,7 +71,7 @@ class ProgramActivity:
         return self.fills.filter(pc.is_in(self.fills["instrument"], self._ids(instrument)))
 
     def _ids(self, instrument: int) -> pa.Array:
-        return pa.array([each for each, latest in self._current.items() if latest == instrument], pa.uint32())
+        return pa.array(self._ids_by_latest[instrument], pa.uint32())
 
     def _label(self, instrument: int) -> str:
         symbol = self._instruments[instrument].symbol

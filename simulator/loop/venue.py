@@ -18,7 +18,7 @@ from seriatim.marketdata import Books
 from seriatim.recorder.follow.subscription import Subscription
 from seriatim.simulator._log import SimulatedLog
 from seriatim.simulator._subscription import SimulatedBus
-from seriatim.simulator.client import orders_of
+from seriatim.simulator.client import RECORDER_STOPPED, orders_of
 from seriatim.simulator.loop.following import HostSource, InlineWorker
 from seriatim.simulator.loop.market import Line, Publisher
 from seriatim.simulator.loop.scheduler import Scheduler
@@ -84,7 +84,7 @@ class VirtualVenue:
     def instruments(self) -> np.ndarray:
         """Like `query_instruments`."""
         if not self._host.has_recorder():
-            raise NoRecorder("the simulated recorder is stopped; call start_recorder()")
+            raise NoRecorder(RECORDER_STOPPED)
         self._publisher.refresh()
         return self._publisher.replica.linked_listings()
 
