@@ -20,6 +20,7 @@ from seriatim.engine.commands import (
     ConfigureSession,
     DelistInstrument,
     DropCopy,
+    FundedInstrument,
     Instrument,
     MassCancel,
     NewOrder,
@@ -73,6 +74,8 @@ from seriatim.engine.events import (
     Triggered,
     Uncrossed,
 )
+from seriatim.engine.funds import Balance, Funds, TransferSource, tenant_owner
+from seriatim.engine.funds_commands import Asset, Deposit, SetFees, SettleWithdrawal, Transfer, Withdraw
 from seriatim.engine.instrument_table import InstrumentTable
 from seriatim.engine.live_orders import LIVE_ORDER
 from seriatim.engine.queue import QUEUED, QueuePosition
@@ -115,7 +118,9 @@ __all__ = [
     "Administered",
     "AmendInstrument",
     "ArrayError",
+    "Asset",
     "AssignCalendar",
+    "Balance",
     "BustTrade",
     "BustedParty",
     "Calendar",
@@ -130,6 +135,7 @@ __all__ = [
     "CommandKind",
     "ConfigureSession",
     "DelistInstrument",
+    "Deposit",
     "DraftCalendarOffset",
     "DraftCalendarPhase",
     "DropCopy",
@@ -145,6 +151,8 @@ __all__ = [
     "ExecInst",
     "FieldOutOfRangeError",
     "Filled",
+    "FundedInstrument",
+    "Funds",
     "Instrument",
     "InstrumentDefined",
     "InstrumentLookupError",
@@ -178,6 +186,7 @@ __all__ = [
     "SessionClosed",
     "SessionEnd",
     "SetCalendar",
+    "SetFees",
     "SetHalt",
     "SetInstrumentRules",
     "SetKillSwitch",
@@ -186,15 +195,19 @@ __all__ = [
     "SetPhase",
     "SetPosition",
     "SetUserStatus",
+    "SettleWithdrawal",
     "Side",
     "SnapshotError",
     "TimeInForce",
     "TradeBusted",
     "TradeKind",
     "TradingPhase",
+    "Transfer",
+    "TransferSource",
     "Triggered",
     "Uncrossed",
     "UserAction",
+    "Withdraw",
     "command_body",
     "command_row",
     "event_values",
@@ -204,4 +217,5 @@ __all__ = [
     "pack_plain",
     "row_bytes",
     "template_of",
+    "tenant_owner",
 ]

@@ -7,18 +7,22 @@ from typing import Any
 import numpy as np
 
 from seriatim import schemas as sbe
+from seriatim.engine.amounts import amount_parts, to_millionths
 from seriatim.engine.calendar_commands import AssignCalendar, SetCalendar
 from seriatim.engine.commands import (
     AmendInstrument,
     CancelOrder,
     Command,
+    FundedInstrument,
     Instrument,
     NewOrder,
     ReplaceOrder,
     SetUserStatus,
 )
+from seriatim.engine.errors import FieldOutOfRangeError
+from seriatim.engine.funds_commands import Asset, SetFees, TransferCommand
 from seriatim.engine.sizes import size_parts
-from seriatim.engine.values import U32, checked_int, flag, name_bytes, symbol_bytes, user_name
+from seriatim.engine.values import U8, U32, U64, checked_int, flag, name_bytes, owner_name, symbol_bytes, user_name
 from seriatim.schemas.arrays import frames
 
 _WIRE_NAMES = {
@@ -37,6 +41,9 @@ _WIRE_NAMES = {
     "messages_max": "max_messages",
     "open_orders_max": "max_open_orders",
     "post_only": "instructions",
+    "name": "asset",
+    "base": "base_asset",
+    "quote": "quote_asset",
 }
 """Schema field names, by command attribute, where the two differ."""
 _WIRE_NAMES_BY_MESSAGE: dict[type[sbe.Message], dict[str, str]] = {
@@ -49,6 +56,8 @@ _WIRE_NAMES_BY_MESSAGE: dict[type[sbe.Message], dict[str, str]] = {
 _FLAGS = {"post_only", "on", "engaged", "restarts"}
 assert sbe.ExecInst.POST_ONLY == 1, "the only instruction, so a bool can represent the set"
 
+_FundsCommand = Asset | FundedInstrument | SetFees | TransferCommand
+
 
 def message_of(command: Command) -> type[sbe.Message]:
     """Return the schema message class that carries the command. Raises `TypeError` if it is not a command."""
@@ -60,6 +69,10 @@ def message_of(command: Command) -> type[sbe.Message]:
             return getattr(sbe, f"{type(command).__name__}Extended")
         case Instrument():
             return sbe.DefineInstrument
+        case FundedInstrument():
+            return sbe.DefineFundedInstrument
+        case Asset():
+            return sbe.DefineAsset
         case _:
             return getattr(sbe, type(command).__name__)
 
@@ -73,8 +86,9 @@ def command_body(command: Command) -> bytes:
     """Return the SBE encoding of a command, with header. Raises `FieldOutOfRangeError` if a value is out of range."""
     message = message_of(command)
     frame = frames(message, 1)
-    if isinstance(command, Instrument | AmendInstrument):
-        for name, value in _instrument_fields(command).items():
+    if isinstance(command, Instrument | AmendInstrument | _FundsCommand):
+        values = _funds_fields(command) if isinstance(command, _FundsCommand) else _instrument_fields(command)
+        for name, value in values.items():
             frame[name] = value
         return frame.tobytes()
     if isinstance(command, SetUserStatus):
@@ -115,3 +129,34 @@ def _instrument_fields(terms: Instrument | AmendInstrument) -> dict[str, Any]:
         return {**new, "successor": new["instrument"], "instrument": checked_int("instrument", terms.instrument, U32)}
     sizes = {name: size_parts(name, getattr(terms, name)) for name in ("tick_size", "lot_size")}
     return {"instrument": checked_int("id", terms.id, U32), "symbol": symbol_bytes(terms.symbol), **sizes}
+
+
+def _funds_fields(command: _FundsCommand) -> dict[str, Any]:
+    values = {field.name: getattr(command, field.name) for field in fields(command)}
+    encoded: dict[str, Any] = {}
+    match command:
+        case FundedInstrument():
+            if not isinstance(command.terms, Instrument):
+                raise FieldOutOfRangeError("terms", command.terms, "an Instrument")
+            encoded = _instrument_fields(values.pop("terms"))
+        case SetFees():
+            values = {name: value for name, value in values.items() if value is not None}
+            encoded = {"has_owner": command.owner is not None}
+    return encoded | {_WIRE_NAMES.get(name, name): _funds_field(name, value) for name, value in values.items()}
+
+
+def _funds_field(name: str, value: Any) -> Any:
+    match name:
+        case "name" | "asset" | "base" | "quote" | "source":
+            return name_bytes(name, value, 16)
+        case "owner" | "to_owner":
+            return owner_name(name, value)
+        case "maker_fee" | "taker_fee" | "fee_cap":
+            return to_millionths(name, value)
+        case "amount":
+            mantissa, exponent = amount_parts(name, value)
+            return mantissa % 2**64, mantissa >> 64, exponent
+        case "paid":
+            return flag(name, value)
+        case _:
+            return checked_int(name, value, {"decimals": U8, "number": U64, "withdrawal": U64}.get(name, U32))

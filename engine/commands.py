@@ -16,8 +16,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from seriatim._common.pickles import loads_older_pickles
+from seriatim.engine.amounts import DecimalLike, exact_decimal
 from seriatim.engine.calendar_commands import CalendarCommand
 from seriatim.engine.decimals import amount_of, count_of
+from seriatim.engine.funds_commands import Asset, SetFees, TransferCommand, set_fields
 from seriatim.engine.values import I64, U8, U32, U64, checked_int
 from seriatim.schemas import (
     CancelOn,
@@ -268,6 +270,36 @@ class Instrument:
         return amount_of("lots", lots, "lot_size", self.lot_size)
 
 
+@dataclass(frozen=True, slots=True, init=False)
+class FundedInstrument:
+    """Defines an instrument whose orders need funds, and whose trades exchange the asset `base` for `quote`. It can
+    also fund an existing instrument, or change its cap, while that has no live orders.
+
+    The rates are as in `SetFees`. `fee_cap` is the highest rate that anyone can be charged, which every buy order
+    holds; by default it is the higher of the two rates.
+    """
+
+    terms: Instrument
+    base: str
+    quote: str
+    maker_fee: Decimal
+    taker_fee: Decimal
+    fee_cap: Decimal
+
+    def __init__(  # noqa: PLR0917  one for each field
+        self,
+        terms: Instrument,
+        base: str,
+        quote: str,
+        maker_fee: DecimalLike = 0,
+        taker_fee: DecimalLike = 0,
+        fee_cap: DecimalLike | None = None,
+    ) -> None:
+        maker, taker = exact_decimal("maker_fee", maker_fee), exact_decimal("taker_fee", taker_fee)
+        cap = max(Decimal(0), maker, taker) if fee_cap is None else exact_decimal("fee_cap", fee_cap)
+        set_fields(self, terms, base, quote, maker, taker, cap)
+
+
 @dataclass(frozen=True, slots=True)
 class AmendInstrument:
     """Changes an instrument's symbol, tick size or lot size. It continues as `successor`, whose id must be unused and
@@ -442,6 +474,10 @@ Command = (
     | SetPosition
     | SetKillSwitch
     | SetUserStatus
+    | Asset
+    | FundedInstrument
+    | SetFees
+    | TransferCommand
 )
 
 

@@ -15,6 +15,7 @@ from seriatim.engine.errors import ArrayError, FieldOutOfRangeError
 from seriatim.engine.event_array import EventArray
 from seriatim.engine.event_rows import EVENT, check_event_buffer, events_of
 from seriatim.engine.events import Event
+from seriatim.engine.funds import Funds, read_funds
 from seriatim.engine.live_orders import LIVE_ORDER
 from seriatim.engine.locks import new_lock
 from seriatim.engine.queue import QUEUED, QueuePosition
@@ -103,11 +104,17 @@ class Engine:
 
         return settings_of(self.snapshot())
 
+    def funds(self) -> Funds:
+        """Return the assets, fees, balances, transfer sources and pending withdrawals."""
+        with self._lock:
+            payload = self._engine.funds()
+        return read_funds(payload)
+
     def follow_logic(self, version: int) -> None:
         """Switch to this logic version and clear all `assign` reservations, as a new epoch of the log does.
 
         Raises `FieldOutOfRangeError` if the version is unknown, or predates a feature in use, such as users,
-        tenants or calendars.
+        tenants, calendars or funds.
         """
         version = checked_int("logic_version", version, (1, LOGIC_VERSION))
         with self._lock:

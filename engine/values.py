@@ -73,7 +73,7 @@ def user_name(user: Any) -> bytes:
 
 
 def name_bytes(field: str, name: Any, length: int) -> bytes:
-    """Encode the name of a calendar or a time zone, which may be empty. Raises `FieldOutOfRangeError`."""
+    """Encode the name of a calendar, time zone, asset or source; it may be empty. Raises `FieldOutOfRangeError`."""
     if not (isinstance(name, str) and len(name) <= length and all("!" <= letter <= "~" for letter in name)):
         raise FieldOutOfRangeError(field, name, f"up to {length} ASCII characters, without spaces")
     return name.encode("ascii")
@@ -86,6 +86,13 @@ def tenant_name(tenant: Any) -> bytes:
     ):
         raise FieldOutOfRangeError("tenant", tenant, "a str of up to 16 ASCII characters, including a space")
     return tenant.encode("ascii").ljust(16, b"\0")
+
+
+def owner_name(field: str, owner: Any) -> bytes:
+    """Encode the name of a wallet's owner. Raises `FieldOutOfRangeError` if it does not fit its field."""
+    if not (isinstance(owner, str) and len(owner) <= 16 and owner.isascii() and owner.isprintable()):
+        raise FieldOutOfRangeError(field, owner, 'a user name, "" for the operator, or the result of tenant_owner()')
+    return owner.encode("ascii")
 
 
 def flag(name: str, value: Any) -> int:

@@ -1,0 +1,104 @@
+"""A venue's assets, fees, balances and transfers at one point of the log. Amounts are exact, in whole assets."""
+
+import hashlib
+import string
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from decimal import Decimal
+
+from seriatim.engine.amounts import EXACT
+from seriatim.engine.commands import FundedInstrument
+from seriatim.engine.errors import FieldOutOfRangeError
+from seriatim.engine.funds_commands import Asset, SetFees, Withdraw
+from seriatim.engine.values import byte_view, user_name
+
+FEES_OWNER = "venue fees"
+"""The owner that receives fees and pays rebates."""
+EXTERNAL_OWNER = "venue external"
+"""The other side of deposits and withdrawals. Its total is minus the asset's supply."""
+
+_LABEL_BYTES = 64
+_BASE64URL = string.ascii_uppercase + string.ascii_lowercase + string.digits + "-_"
+
+
+@dataclass(frozen=True, slots=True)
+class Balance:
+    """The balance of one wallet."""
+
+    owner: str
+    """A user, "" for the operator, a `tenant_owner`, "venue fees" or "venue external"."""
+    account: int
+    asset: str
+    total: Decimal
+    held: Decimal
+    """The part of the total that is reserved for live orders and pending withdrawals."""
+
+    @property
+    def available(self) -> Decimal:
+        """The amount that can be spent. A bust can make it negative."""
+        return EXACT.subtract(self.total, self.held)
+
+
+@dataclass(frozen=True, slots=True)
+class TransferSource:
+    """A system that numbers its deposits, withdrawals and transfers."""
+
+    name: str
+    last_number: int
+    restored_after: int | None
+    """The last number at the latest restore from a backup, if any. Higher numbers sent before it were lost."""
+
+
+@dataclass(frozen=True, slots=True)
+class Funds:
+    """The funds of a venue, or of one owner. Each tuple is sorted."""
+
+    assets: tuple[Asset, ...] = ()
+    instruments: tuple[FundedInstrument, ...] = ()
+    """The funded instruments with their current rates, including those in `retired`."""
+    fees: tuple[SetFees, ...] = ()
+    """The owners' own rates, as the commands that would set them."""
+    balances: tuple[Balance, ...] = ()
+    sources: tuple[TransferSource, ...] = ()
+    withdrawals: tuple[Withdraw, ...] = ()
+    """The pending withdrawals."""
+    retired: frozenset[int] = frozenset()
+    """The ids of the funded instruments that were amended or delisted."""
+    tenants: Mapping[str, tuple[str, str]] = field(default_factory=dict, hash=False)
+    """The user and label of each tenant, by owner. An engine alone does not know them."""
+
+
+def tenant_owner(label: str, user: str = "") -> str:
+    """Return the owner of a tenant's wallets. `label` is the `tenant` of its logons, and `user` its gateway's user."""
+    if not (isinstance(label, str) and label.isprintable() and 0 < len(label.encode()) <= _LABEL_BYTES):
+        raise FieldOutOfRangeError("label", label, f"one line of 1 to {_LABEL_BYTES} bytes in UTF-8")
+    digest = hashlib.sha256(user_name(user) + label.encode().ljust(_LABEL_BYTES, b"\0")).digest()
+    return "t " + "".join(_BASE64URL[byte % 64] for byte in digest[:14])
+
+
+def effective_fees(funds: Funds, owner: str, instrument: int) -> tuple[Decimal, Decimal] | None:
+    """Return an owner's maker and taker rate in an instrument, or None if that is not funded. At a trade, a rebate is
+    also limited to the taker's fee.
+    """
+    funded = next((each for each in funds.instruments if each.terms.id == instrument), None)
+    if funded is None:
+        return None
+    own = {entry.instrument: entry for entry in funds.fees if entry.owner == owner}
+    rates = own.get(instrument) or own.get(None) or funded
+    return min(rates.maker_fee or Decimal(0), funded.fee_cap), min(rates.taker_fee or Decimal(0), funded.fee_cap)
+
+
+def read_funds(payload: bytes | bytearray | memoryview) -> Funds:
+    """Parse the payload of a `FUND` section or of a funds query, which may be empty. Raises `SnapshotError`."""
+    from seriatim.engine.state.snapshot import funds, packing  # noqa: PLC0415  a node does not need the snapshot reader
+
+    return funds.parse(packing.SectionReader(memoryview(payload), name="FUND")) if payload else Funds()
+
+
+def funds_of(snapshot: bytes | memoryview) -> Funds:
+    """Read the funds from an engine's snapshot. Raises `SnapshotError`."""
+    from seriatim.engine.sections import Sections  # noqa: PLC0415  as in read_funds
+    from seriatim.engine.state.snapshot import MAGIC  # noqa: PLC0415
+
+    sections = Sections(byte_view("snapshot", snapshot), MAGIC)
+    return read_funds(sections.payload(b"FUND")) if b"FUND" in sections else Funds()
