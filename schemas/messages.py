@@ -34,6 +34,7 @@ __all__ = [
     "AcceptedExtended",
     "Administered",
     "AmendInstrument",
+    "Amount",
     "AssignCalendar",
     "AssignToUser",
     "AssignedKind",
@@ -57,8 +58,11 @@ __all__ = [
     "Connect",
     "CopyTo",
     "Decimal",
+    "DefineAsset",
+    "DefineFundedInstrument",
     "DefineInstrument",
     "DelistInstrument",
+    "Deposit",
     "Disconnect",
     "DraftCalendarOffset",
     "DraftCalendarPhase",
@@ -78,6 +82,8 @@ __all__ = [
     "FollowEnded",
     "FollowPosition",
     "FollowRequest",
+    "FundsChunk",
+    "FundsRequest",
     "GrantSessions",
     "Heartbeat",
     "Indicative",
@@ -154,6 +160,7 @@ __all__ = [
     "SessionOpened",
     "SessionOrders",
     "SetCalendar",
+    "SetFees",
     "SetHalt",
     "SetInstrumentRules",
     "SetKillSwitch",
@@ -162,6 +169,7 @@ __all__ = [
     "SetPhase",
     "SetPosition",
     "SetUserStatus",
+    "SettleWithdrawal",
     "Side",
     "SnapshotPacket",
     "StateQuery",
@@ -174,9 +182,11 @@ __all__ = [
     "TradeKind",
     "Traded",
     "TradingPhase",
+    "Transfer",
     "Triggered",
     "Uncrossed",
     "UserAction",
+    "Withdraw",
     "decode",
 ]
 
@@ -335,6 +345,7 @@ class Roles(IntFlag):
     OBSERVE = 1 << 2  # follow the events of all sessions
     GATEWAY = 1 << 3  # log on on behalf of others
     PUBLISH = 1 << 4  # publish messages
+    TREASURY = 1 << 5  # deposit, withdraw and transfer funds
 
 
 class SessionEnd(IntEnum):
@@ -369,13 +380,14 @@ class RejectReason(IntEnum):
     DUPLICATE_CL_ORD_ID = 9  # the client order id is in use by a live order of this session; choose another
     UNKNOWN_ORDER = 10  # the session has no live order with this id; it was filled, cancelled or never accepted
     QUANTITY_NOT_ABOVE_FILLED = 11  # the new quantity must be greater than the filled quantity
-    # an instrument with this id is already defined with a different symbol, tick size or lot size
+    # an instrument with this id is already defined with a different symbol, tick size, lot size or assets
     INSTRUMENT_EXISTS = 12
     INVALID_INSTRUMENT = 13  # the instrument id, symbol, tick size or lot size is out of range
     BOOK_FULL = 14  # the venue has reached its limit of live orders
     SKIPPED = 15  # an operator skipped the command because its execution failed
     INVALID_CL_ORD_ID = 16  # the client order id must be at least 1
-    # the user lacks the required role: trade for orders, administer for operator commands, publish for messages
+    # the user lacks the required role: trade for orders, administer for operator commands, publish for messages,
+    # treasury for transfers
     NOT_ALLOWED = 17
     INVALID_STOP_PRICE = 18  # the stop price is missing or out of range, or the order is not a stop order
     # the display quantity is out of range or below 1/1000 of the order quantity, or the order cannot rest
@@ -424,6 +436,33 @@ class RejectReason(IntEnum):
     # the new id is not above the old one, a size is too far from an earlier one, or the instrument was amended too
     # often
     INVALID_AMENDMENT = 62
+    INSUFFICIENT_FUNDS = 63  # insufficient funds; reduce the size, cancel open orders or deposit more
+    UNKNOWN_ASSET = 64  # the asset is not defined; check its name, or define it first
+    # an asset needs a valid name and 0 to 18 decimals that never change, base and quote must differ, and at most
+    # 4,096 assets can exist
+    INVALID_ASSET = 65
+    # a lot must be whole units of the base asset, and tick size times lot size whole units of the quote asset with
+    # at most five significant digits; neither may exceed the maximum supply
+    INEXACT_SIZES = 66
+    # fees need a funded instrument or an owner, rates within a cap of at most 10%, and a taker rate of at least 0;
+    # at most 65,536 owners' rates can be set
+    INVALID_FEES = 67
+    # an instrument with live orders cannot be funded or change its fee cap; cancel its orders first
+    INSTRUMENT_HAS_ORDERS = 68
+    INVALID_OWNER = 69  # the owner's name or account is not valid, or the transfer names the same wallet twice
+    # the amount must be positive, within the asset's maximum supply, and have no more decimals than the asset
+    INVALID_AMOUNT = 70
+    SUPPLY_EXCEEDED = 71  # the deposit or bust would take a balance beyond the asset's maximum supply
+    OWNER_IN_DEFICIT = 72  # a bust has left a wallet of this owner in deficit; cancel its orders or deposit funds first
+    TOO_MANY_WALLETS = 73  # the venue has reached its limit of wallets; use an existing account
+    # a source needs a name of 1 to 16 visible ASCII characters and numbers from 1, and at most 256 sources can
+    # exist
+    INVALID_SOURCE = 74
+    TRANSFER_GAP = 75  # the number is above the source's next one; send the missing transfers first
+    TRANSFER_NUMBER_REUSED = 76  # the source has already used this number for a different transfer; use its next number
+    TRANSFER_TOO_OLD = 77  # the source used this number too long ago to repeat its result; look it up in the journal
+    UNKNOWN_WITHDRAWAL = 78  # the source has no pending withdrawal with this number; it was settled or never accepted
+    TOO_MANY_WITHDRAWALS = 79  # the venue has reached its limit of pending withdrawals; settle some first
 
 
 class Liquidity(IntEnum):
@@ -452,6 +491,7 @@ class CancelReason(IntEnum):
     INSTRUMENT_DELISTED = 20  # the instrument has been delisted
     INSTRUMENT_AMENDED = 21  # the instrument's symbol, tick size or lot size has changed
     EXECUTED = 22  # the quantity was executed in a reported trade
+    INSUFFICIENT_FUNDS = 23  # insufficient funds when the stop order was triggered
 
 
 class MassCancelResponse(IntEnum):
@@ -592,6 +632,19 @@ class TradeKind(IntEnum):
     ICEBERG = 2  # against an iceberg, beyond its displayed quantity
     AUCTION = 3  # in an auction or a cross
     OTHER = 4
+
+
+class Amount(Composite, block_length=17):
+    """(high × 2^64 + low) × 10^exponent, in whole assets."""
+
+    __slots__ = ()
+
+    low = Field(UINT64, at=0)
+    high = Field(INT64, at=8)
+    exponent = Field(INT8, at=16)
+
+    def __init__(self, *, low: int, high: int, exponent: int) -> None:
+        self._build(low, high, exponent)
 
 
 class Command(Message, schema=SCHEMA, template_id=1, block_length=32):
@@ -1267,7 +1320,7 @@ class Rejected(Message, schema=SCHEMA, template_id=41, block_length=11):
         self._build(cl_ord_id, ref_template, reason)
 
 
-class Filled(Message, schema=SCHEMA, template_id=42, block_length=54):
+class Filled(Message, schema=SCHEMA, template_id=42, block_length=79):
     """Filled."""
 
     __slots__ = ()
@@ -1281,6 +1334,10 @@ class Filled(Message, schema=SCHEMA, template_id=42, block_length=54):
     side = Field(Enumeration(Side, UINT8), at=44, id=54)
     liquidity = Field(Enumeration(Liquidity, UINT8), at=45, id=851)
     trade_id = Field(UINT64, at=46, id=1003, since=2)  # the same for both parties
+    fee_low = Field(UINT64, at=54, id=10491, since=7)  # the fee in the quote asset, split like an Amount
+    fee_high = Field(INT64, at=62, id=10492, since=7)  # negative for a rebate
+    fee_exponent = Field(INT8, at=70, id=10493, since=7)
+    fee_terms = Field(UINT64, at=71, id=10494, since=7)  # the fee's packed rate and scale; 0 if unfunded
 
     def __init__(
         self,
@@ -1294,8 +1351,26 @@ class Filled(Message, schema=SCHEMA, template_id=42, block_length=54):
         side: Side,
         liquidity: Liquidity,
         trade_id: int = 0,
+        fee_low: int = 0,
+        fee_high: int = 0,
+        fee_exponent: int = 0,
+        fee_terms: int = 0,
     ) -> None:
-        self._build(order_id, cl_ord_id, last_px, last_qty, leaves_qty, instrument, side, liquidity, trade_id)
+        self._build(
+            order_id,
+            cl_ord_id,
+            last_px,
+            last_qty,
+            leaves_qty,
+            instrument,
+            side,
+            liquidity,
+            trade_id,
+            fee_low,
+            fee_high,
+            fee_exponent,
+            fee_terms,
+        )
 
 
 class Reduced(Message, schema=SCHEMA, template_id=43, block_length=37):
@@ -1584,7 +1659,7 @@ class Administered(Message, schema=SCHEMA, template_id=55, block_length=6):
         self._build(ref_template, id)
 
 
-class TradeBusted(Message, schema=SCHEMA, template_id=56, block_length=45):
+class TradeBusted(Message, schema=SCHEMA, template_id=56, block_length=70):
     """A trade was voided; the orders are unchanged."""
 
     __slots__ = ()
@@ -1596,11 +1671,39 @@ class TradeBusted(Message, schema=SCHEMA, template_id=56, block_length=45):
     last_qty = Field(INT64, at=32, id=32)  # In lots of the instrument.
     instrument = Field(UINT32, at=40, id=48)
     side = Field(Enumeration(Side, UINT8), at=44, id=54)  # of the order
+    fee_low = Field(UINT64, at=45, id=10491, since=7)  # the fee that is returned, as in Filled
+    fee_high = Field(INT64, at=53, id=10492, since=7)  # negative for a rebate
+    fee_exponent = Field(INT8, at=61, id=10493, since=7)
+    fee_terms = Field(UINT64, at=62, id=10494, since=7)  # the fee's packed rate and scale; 0 if unfunded
 
     def __init__(
-        self, *, trade_id: int, order_id: int, cl_ord_id: int, last_px: int, last_qty: int, instrument: int, side: Side
+        self,
+        *,
+        trade_id: int,
+        order_id: int,
+        cl_ord_id: int,
+        last_px: int,
+        last_qty: int,
+        instrument: int,
+        side: Side,
+        fee_low: int = 0,
+        fee_high: int = 0,
+        fee_exponent: int = 0,
+        fee_terms: int = 0,
     ) -> None:
-        self._build(trade_id, order_id, cl_ord_id, last_px, last_qty, instrument, side)
+        self._build(
+            trade_id,
+            order_id,
+            cl_ord_id,
+            last_px,
+            last_qty,
+            instrument,
+            side,
+            fee_low,
+            fee_high,
+            fee_exponent,
+            fee_terms,
+        )
 
 
 class EventsMissed(Message, schema=SCHEMA, template_id=57, block_length=9):
@@ -2998,6 +3101,194 @@ class MemberAddresses(Message, schema=SCHEMA, template_id=153, block_length=32):
         self._build(cluster, sender, member, ingress, recorder, market_channel, market_requests)
 
 
+class DefineAsset(Message, schema=SCHEMA, template_id=160, block_length=17):
+    """Defines an asset that wallets can hold."""
+
+    __slots__ = ()
+
+    asset = Field(Text(16, "ascii"), at=0, id=15)
+    decimals = Field(UINT8, at=16, id=10480)  # 0 to 18
+
+    def __init__(self, *, asset: str, decimals: int) -> None:
+        self._build(asset, decimals)
+
+
+class DefineFundedInstrument(Message, schema=SCHEMA, template_id=161, block_length=82):
+    """Like DefineInstrument, for an instrument whose orders need funds."""
+
+    __slots__ = ()
+
+    instrument = Field(UINT32, at=0, id=48)
+    symbol = Field(Text(16, "ascii"), at=4, id=55)
+    tick_size = Field(Nested(Decimal), at=20, id=969)  # the price of one tick
+    lot_size = Field(Nested(Decimal), at=29, id=561)  # the quantity of one lot
+    base_asset = Field(Text(16, "ascii"), at=38, id=10481)  # the asset that is traded
+    quote_asset = Field(Text(16, "ascii"), at=54, id=10482)  # the asset of prices and fees
+    maker_fee = Field(INT32, at=70, id=10483)  # Millionths of a trade's value; negative for a rebate.
+    taker_fee = Field(INT32, at=74, id=10484)  # Millionths of a trade's value; negative for a rebate.
+    fee_cap = Field(INT32, at=78, id=10485)  # the highest rate that anyone pays
+
+    def __init__(
+        self,
+        *,
+        instrument: int,
+        symbol: str,
+        tick_size: Decimal | decimal.Decimal,
+        lot_size: Decimal | decimal.Decimal,
+        base_asset: str,
+        quote_asset: str,
+        maker_fee: int,
+        taker_fee: int,
+        fee_cap: int,
+    ) -> None:
+        self._build(instrument, symbol, tick_size, lot_size, base_asset, quote_asset, maker_fee, taker_fee, fee_cap)
+
+
+class SetFees(Message, schema=SCHEMA, template_id=162, block_length=29):
+    """Sets the fee rates of an instrument, or of an owner in one or all instruments."""
+
+    __slots__ = ()
+
+    instrument = Field(Optional(UINT32, null=4294967295), at=0, id=48)  # null for all
+    # both rates are null to remove an owner's rates
+    maker_fee = Field(Optional(INT32, null=-2147483648), at=4, id=10483)
+    taker_fee = Field(Optional(INT32, null=-2147483648), at=8, id=10484)  # A FeeRate; null for none.
+    # Name in the venue's user list; empty for the holder of the venue key.
+    owner = Field(Text(16, "ascii"), at=12, id=10478)
+    has_owner = Field(Enumeration(Boolean, UINT8), at=28, id=10486)  # false for the instrument's own rates
+
+    def __init__(
+        self,
+        *,
+        instrument: int | None = None,
+        maker_fee: int | None = None,
+        taker_fee: int | None = None,
+        owner: str,
+        has_owner: Boolean,
+    ) -> None:
+        self._build(instrument, maker_fee, taker_fee, owner, has_owner)
+
+
+class Deposit(Message, schema=SCHEMA, template_id=163, block_length=77):
+    """Credits a wallet."""
+
+    __slots__ = ()
+
+    source = Field(Text(16, "ascii"), at=0, id=10476)  # Name of a system that numbers its transfers.
+    number = Field(UINT64, at=16, id=10477)  # Position of a transfer in its source, from 1.
+    # Name in the venue's user list; empty for the holder of the venue key.
+    owner = Field(Text(16, "ascii"), at=24, id=10478)
+    asset = Field(Text(16, "ascii"), at=40, id=15)
+    account = Field(UINT32, at=56, id=1)  # Chosen by the client and echoed by the engine.
+    amount = Field(Nested(Amount), at=60, id=10479)
+
+    def __init__(self, *, source: str, number: int, owner: str, asset: str, account: int, amount: Amount) -> None:
+        self._build(source, number, owner, asset, account, amount)
+
+
+class Withdraw(Message, schema=SCHEMA, template_id=164, block_length=77):
+    """Holds an amount until SettleWithdrawal."""
+
+    __slots__ = ()
+
+    source = Field(Text(16, "ascii"), at=0, id=10476)  # Name of a system that numbers its transfers.
+    number = Field(UINT64, at=16, id=10477)  # Position of a transfer in its source, from 1.
+    # Name in the venue's user list; empty for the holder of the venue key.
+    owner = Field(Text(16, "ascii"), at=24, id=10478)
+    asset = Field(Text(16, "ascii"), at=40, id=15)
+    account = Field(UINT32, at=56, id=1)  # Chosen by the client and echoed by the engine.
+    amount = Field(Nested(Amount), at=60, id=10479)
+
+    def __init__(self, *, source: str, number: int, owner: str, asset: str, account: int, amount: Amount) -> None:
+        self._build(source, number, owner, asset, account, amount)
+
+
+class SettleWithdrawal(Message, schema=SCHEMA, template_id=165, block_length=33):
+    """Ends a pending withdrawal."""
+
+    __slots__ = ()
+
+    source = Field(Text(16, "ascii"), at=0, id=10476)  # Name of a system that numbers its transfers.
+    number = Field(UINT64, at=16, id=10477)  # Position of a transfer in its source, from 1.
+    withdrawal = Field(UINT64, at=24, id=10487)  # of the Withdraw, in the same source
+    paid = Field(Enumeration(Boolean, UINT8), at=32, id=10488)  # true debits the wallet; false releases the hold
+
+    def __init__(self, *, source: str, number: int, withdrawal: int, paid: Boolean) -> None:
+        self._build(source, number, withdrawal, paid)
+
+
+class Transfer(Message, schema=SCHEMA, template_id=166, block_length=97):
+    """Moves an amount between two wallets."""
+
+    __slots__ = ()
+
+    source = Field(Text(16, "ascii"), at=0, id=10476)  # Name of a system that numbers its transfers.
+    number = Field(UINT64, at=16, id=10477)  # Position of a transfer in its source, from 1.
+    # Name in the venue's user list; empty for the holder of the venue key.
+    owner = Field(Text(16, "ascii"), at=24, id=10478)
+    # Name in the venue's user list; empty for the holder of the venue key.
+    to_owner = Field(Text(16, "ascii"), at=40, id=10489)
+    asset = Field(Text(16, "ascii"), at=56, id=15)
+    account = Field(UINT32, at=72, id=1)  # Chosen by the client and echoed by the engine.
+    to_account = Field(UINT32, at=76, id=10490)  # Chosen by the client and echoed by the engine.
+    amount = Field(Nested(Amount), at=80, id=10479)
+
+    def __init__(
+        self,
+        *,
+        source: str,
+        number: int,
+        owner: str,
+        to_owner: str,
+        asset: str,
+        account: int,
+        to_account: int,
+        amount: Amount,
+    ) -> None:
+        self._build(source, number, owner, to_owner, asset, account, to_account, amount)
+
+
+class FundsRequest(Message, schema=SCHEMA, template_id=167, block_length=141):
+    """Requests assets, fees and balances. Sent in response to the replay service's Challenge."""
+
+    __slots__ = ()
+
+    correlation_id = Field(UINT64, at=0, id=10018)  # Chosen by the client and echoed in the response.
+    session = Field(UINT32, at=8, id=10002)  # unless 0, asks for the funds of this session's owner
+    proof = Field(Bytes(32), at=12, id=10023)  # as in FollowRequest
+    # Name in the venue's user list; empty for the holder of the venue key.
+    user = Field(Text(16, "ascii"), at=44, id=553)
+    on_behalf_of = Field(Text(16, "ascii"), at=60, id=115)  # with session 0: this user instead of the requester
+    tenant = Field(Text(64, "utf-8"), at=76, id=10120)  # with session 0: that user's tenant with this label
+    # asks for everyone's funds, if the user's roles allow it
+    all_owners = Field(Enumeration(Boolean, UINT8), at=140, id=10495)
+
+    def __init__(
+        self,
+        *,
+        correlation_id: int,
+        session: int,
+        proof: bytes,
+        user: str,
+        on_behalf_of: str,
+        tenant: str,
+        all_owners: Boolean,
+    ) -> None:
+        self._build(correlation_id, session, proof, user, on_behalf_of, tenant, all_owners)
+
+
+class FundsChunk(Message, schema=SCHEMA, template_id=168, block_length=12):
+    """Header of a chunk of the response to a FundsRequest."""
+
+    __slots__ = ()
+
+    bytes_left = Field(UINT64, at=0, id=10139)  # in later chunks
+    crc = Field(UINT32, at=8, id=10004)  # of the payload
+
+    def __init__(self, *, bytes_left: int, crc: int) -> None:
+        self._build(bytes_left, crc)
+
+
 TEMPLATES: Mapping[int, type[Message]] = {
     Command.TEMPLATE_ID: Command,
     Sequenced.TEMPLATE_ID: Sequenced,
@@ -3112,6 +3403,15 @@ TEMPLATES: Mapping[int, type[Message]] = {
     StateQuery.TEMPLATE_ID: StateQuery,
     StateReport.TEMPLATE_ID: StateReport,
     MemberAddresses.TEMPLATE_ID: MemberAddresses,
+    DefineAsset.TEMPLATE_ID: DefineAsset,
+    DefineFundedInstrument.TEMPLATE_ID: DefineFundedInstrument,
+    SetFees.TEMPLATE_ID: SetFees,
+    Deposit.TEMPLATE_ID: Deposit,
+    Withdraw.TEMPLATE_ID: Withdraw,
+    SettleWithdrawal.TEMPLATE_ID: SettleWithdrawal,
+    Transfer.TEMPLATE_ID: Transfer,
+    FundsRequest.TEMPLATE_ID: FundsRequest,
+    FundsChunk.TEMPLATE_ID: FundsChunk,
 }
 
 

@@ -22,6 +22,11 @@
         <type name="mantissa" primitiveType="int64"/>
         <type name="exponent" primitiveType="int8"/>
     </composite>
+    <composite name="Amount" description="(high × 2^64 + low) × 10^exponent, in whole assets">
+        <type name="low" primitiveType="uint64"/>
+        <type name="high" primitiveType="int64"/>
+        <type name="exponent" primitiveType="int8"/>
+    </composite>
 
     <type name="SequenceNumber" primitiveType="uint64" description="Position of a frame in the log, from 1."/>
     <type name="CommandNumber" primitiveType="uint64" description="Position of a command in its session, from 1."/>
@@ -68,6 +73,10 @@
     <type name="SettingName" primitiveType="char" length="64" characterEncoding="ASCII" description="Name of an entry of a cluster's settings."/>
     <type name="SettingPart" primitiveType="uint8" length="112" description="Part of an entry's encrypted value."/>
     <type name="Symbol" primitiveType="char" length="16" characterEncoding="ASCII"/>
+    <type name="SourceName" primitiveType="char" length="16" characterEncoding="ASCII" description="Name of a system that numbers its transfers."/>
+    <type name="TransferNumber" primitiveType="uint64" description="Position of a transfer in its source, from 1."/>
+    <type name="FeeRate" primitiveType="int32" description="Millionths of a trade's value; negative for a rebate."/>
+    <type name="OptionalFeeRate" primitiveType="int32" presence="optional" description="A FeeRate; null for none."/>
     <type name="CalendarName" primitiveType="char" length="16" characterEncoding="ASCII"/>
     <type name="ZoneName" primitiveType="char" length="48" characterEncoding="ASCII" description="IANA name of a time zone."/>
     <type name="UserName" primitiveType="char" length="16" characterEncoding="ASCII" description="Name in the venue's user list; empty for the holder of the venue key."/>
@@ -169,12 +178,12 @@
         <validValue name="DuplicateClOrdId" description="the client order id is in use by a live order of this session; choose another">9</validValue>
         <validValue name="UnknownOrder" description="the session has no live order with this id; it was filled, cancelled or never accepted">10</validValue>
         <validValue name="QuantityNotAboveFilled" description="the new quantity must be greater than the filled quantity">11</validValue>
-        <validValue name="InstrumentExists" description="an instrument with this id is already defined with a different symbol, tick size or lot size">12</validValue>
+        <validValue name="InstrumentExists" description="an instrument with this id is already defined with a different symbol, tick size, lot size or assets">12</validValue>
         <validValue name="InvalidInstrument" description="the instrument id, symbol, tick size or lot size is out of range">13</validValue>
         <validValue name="BookFull" description="the venue has reached its limit of live orders">14</validValue>
         <validValue name="Skipped" description="an operator skipped the command because its execution failed">15</validValue>
         <validValue name="InvalidClOrdId" description="the client order id must be at least 1">16</validValue>
-        <validValue name="NotAllowed" description="the user lacks the required role: trade for orders, administer for operator commands, publish for messages">17</validValue>
+        <validValue name="NotAllowed" description="the user lacks the required role: trade for orders, administer for operator commands, publish for messages, treasury for transfers">17</validValue>
         <validValue name="InvalidStopPrice" description="the stop price is missing or out of range, or the order is not a stop order">18</validValue>
         <validValue name="InvalidDisplayQuantity" description="the display quantity is out of range or below 1/1000 of the order quantity, or the order cannot rest">19</validValue>
         <validValue name="InvalidMinimumQuantity" description="the minimum quantity is out of range, or is not allowed, as on stop and fill-or-kill orders">20</validValue>
@@ -214,6 +223,23 @@
         <validValue name="InstrumentDelisted" description="the instrument has been delisted">60</validValue>
         <validValue name="InstrumentAmended" description="the instrument's symbol, tick size or lot size has changed; fetch its new terms and retry">61</validValue>
         <validValue name="InvalidAmendment" description="the new id is not above the old one, a size is too far from an earlier one, or the instrument was amended too often">62</validValue>
+        <validValue name="InsufficientFunds" description="insufficient funds; reduce the size, cancel open orders or deposit more">63</validValue>
+        <validValue name="UnknownAsset" description="the asset is not defined; check its name, or define it first">64</validValue>
+        <validValue name="InvalidAsset" description="an asset needs a valid name and 0 to 18 decimals that never change, base and quote must differ, and at most 4,096 assets can exist">65</validValue>
+        <validValue name="InexactSizes" description="a lot must be whole units of the base asset, and tick size times lot size whole units of the quote asset with at most five significant digits; neither may exceed the maximum supply">66</validValue>
+        <validValue name="InvalidFees" description="fees need a funded instrument or an owner, rates within a cap of at most 10%, and a taker rate of at least 0; at most 65,536 owners' rates can be set">67</validValue>
+        <validValue name="InstrumentHasOrders" description="an instrument with live orders cannot be funded or change its fee cap; cancel its orders first">68</validValue>
+        <validValue name="InvalidOwner" description="the owner's name or account is not valid, or the transfer names the same wallet twice">69</validValue>
+        <validValue name="InvalidAmount" description="the amount must be positive, within the asset's maximum supply, and have no more decimals than the asset">70</validValue>
+        <validValue name="SupplyExceeded" description="the deposit or bust would take a balance beyond the asset's maximum supply">71</validValue>
+        <validValue name="OwnerInDeficit" description="a bust has left a wallet of this owner in deficit; cancel its orders or deposit funds first">72</validValue>
+        <validValue name="TooManyWallets" description="the venue has reached its limit of wallets; use an existing account">73</validValue>
+        <validValue name="InvalidSource" description="a source needs a name of 1 to 16 visible ASCII characters and numbers from 1, and at most 256 sources can exist">74</validValue>
+        <validValue name="TransferGap" description="the number is above the source's next one; send the missing transfers first">75</validValue>
+        <validValue name="TransferNumberReused" description="the source has already used this number for a different transfer; use its next number">76</validValue>
+        <validValue name="TransferTooOld" description="the source used this number too long ago to repeat its result; look it up in the journal">77</validValue>
+        <validValue name="UnknownWithdrawal" description="the source has no pending withdrawal with this number; it was settled or never accepted">78</validValue>
+        <validValue name="TooManyWithdrawals" description="the venue has reached its limit of pending withdrawals; settle some first">79</validValue>
     </enum>
     <type name="OptionalRejectReason" primitiveType="uint8" presence="optional" description="A RejectReason; null unless rejected."/>
     <enum name="CancelReason" encodingType="uint8" description="Reason for which all or part of an order was cancelled.">
@@ -232,6 +258,7 @@
         <validValue name="InstrumentDelisted" description="the instrument has been delisted">20</validValue>
         <validValue name="InstrumentAmended" description="the instrument's symbol, tick size or lot size has changed">21</validValue>
         <validValue name="Executed" description="the quantity was executed in a reported trade">22</validValue>
+        <validValue name="InsufficientFunds" description="insufficient funds when the stop order was triggered">23</validValue>
     </enum>
     <enum name="RefusalReason" encodingType="uint8" description="Reason for which the sequencer did not append a command to the log.">
         <validValue name="Gap" description="the command number is above the expected one; no number was consumed">1</validValue>
@@ -312,6 +339,7 @@
         <choice name="Observe" description="follow the events of all sessions">2</choice>
         <choice name="Gateway" description="log on on behalf of others">3</choice>
         <choice name="Publish" description="publish messages">4</choice>
+        <choice name="Treasury" description="deposit, withdraw and transfer funds">5</choice>
     </set>
 
     <enum name="FollowContent" encodingType="uint8" description="Stream that a follower subscribes to.">

@@ -12,6 +12,7 @@ pub mod event;
 pub mod event_body_row;
 pub mod event_row;
 pub mod event_sink;
+pub mod fees;
 pub mod hash;
 pub mod limit_order;
 pub mod message;

@@ -2,6 +2,7 @@
 
 use engine::command::*;
 use engine::event::*;
+use engine::fees::FillFees;
 use engine::limits::EVENT_BODY_BYTES_MAX;
 use engine::rows::EventRow;
 use engine::{Recipient, encode, hash};
@@ -37,6 +38,7 @@ fn fill() -> Event {
         kind: engine::command::TradeKind::Matched,
         price_offset: 0,
         trade_id: 12,
+        fees: FillFees::NONE,
     })
 }
 
@@ -79,6 +81,7 @@ fn events() -> Vec<Event> {
             quantity: 60,
             instrument,
             first_side: Side::Sell,
+            fees: FillFees::NONE,
         }),
     ]
 }

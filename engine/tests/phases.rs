@@ -2,6 +2,7 @@
 
 use engine::command::*;
 use engine::event::*;
+use engine::fees::FillFees;
 use engine::limits::{FRAME_STEPS_MAX, SCHEDULE_MAX, TRADES_KEPT};
 use engine::{Engine, Uncross};
 use proptest::prelude::*;
@@ -336,6 +337,7 @@ fn a_recent_trade_can_be_busted_once() {
         quantity: 1,
         instrument: 1,
         first_side: Side::Buy,
+        fees: FillFees::NONE,
     };
     assert_eq!(bust(&mut engine, trades), [Event::TradeBusted(busted)]);
     assert_eq!(reason(&bust(&mut engine, trades)), Some(RejectReason::UnknownTrade), "already busted");

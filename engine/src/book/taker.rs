@@ -4,6 +4,7 @@ use crate::book::ladder::side_of;
 use crate::book::orders::{BLANK, Order};
 use crate::protocol::command::{SelfTradePrevention, TradeKind};
 use crate::protocol::event::{Fill, Party};
+use crate::protocol::fees::FillFees;
 
 /// A new, replaced or triggered order while it is being matched.
 #[derive(Clone, Copy, Debug)]
@@ -69,6 +70,7 @@ impl Taker {
             kind: TradeKind::Matched,
             price_offset: 0,
             trade_id: 0, // assigned by the reporter
+            fees: FillFees::NONE,
         }
     }
 }

@@ -7,6 +7,7 @@ use crate::protocol::event::{
     Accepted, AcceptedExtended, Cancelled, Event, Fill, InstrumentDefined, MassCancelled, Party, Reduced, Refreshed,
     Rejected, Replaced, TradeBusted,
 };
+use crate::protocol::fees::FillFees;
 use crate::protocol::recipients::Recipient;
 use messages::{
     accepted_codec, accepted_extended_codec, administered_codec, boolean::Boolean, cancelled_codec,
@@ -14,6 +15,11 @@ use messages::{
     message_header_codec::ENCODED_LENGTH, phase_changed_codec, reduced_codec, refreshed_codec, rejected_codec,
     replaced_codec, trade_busted_codec, triggered_codec, uncrossed_codec,
 };
+
+/// Length of the fee fields at the end of `Filled` and `TradeBusted`.
+pub(crate) const FEE_FIELDS_BYTES: u16 = 25;
+/// The last schema version without those fields. Unfunded trades are encoded in it, which keeps them short.
+pub(crate) const VERSION_WITHOUT_FEES: u16 = 6;
 
 const fn longest(lengths: [u16; 15]) -> usize {
     let (mut longest, mut i) = (0, 0);
@@ -52,7 +58,7 @@ const _: () = assert!(
 /// Writes the event's SBE body, header included, to the front of `buffer` and returns its length.
 ///
 /// # Panics
-/// If `buffer` is shorter than the body; [`EVENT_BODY_BYTES_MAX`] is always enough.
+/// If `buffer` is shorter than the longest body of this kind; [`EVENT_BODY_BYTES_MAX`] is always enough.
 #[inline(always)]
 pub fn encode(event: &Event, recipient: Recipient, buffer: &mut [u8]) -> usize {
     match event {
@@ -119,7 +125,7 @@ fn filled(e: &Fill, recipient: Recipient, buffer: &mut [u8]) -> usize {
         side = e.taker_side;
         liquidity = if e.auction { Liquidity::Auction } else { Liquidity::Removed };
     }
-    message!(filled_codec::FilledEncoder, buffer, |message| message
+    let length = message!(filled_codec::FilledEncoder, buffer, |message| message
         .order_id(own.order_id)
         .cl_ord_id(own.cl_ord_id)
         .last_px(e.price)
@@ -128,7 +134,29 @@ fn filled(e: &Fill, recipient: Recipient, buffer: &mut [u8]) -> usize {
         .instrument(e.instrument)
         .side(side)
         .liquidity(liquidity)
-        .trade_id(e.trade_id))
+        .trade_id(e.trade_id));
+    finish_trade(&mut buffer[..length], e.fees, recipient, e.price, e.quantity)
+}
+
+/// Writes the fee fields of a `Filled` or `TradeBusted`, or drops them if it is unfunded. Returns its length.
+#[inline(always)]
+fn finish_trade(body: &mut [u8], fees: FillFees, recipient: Recipient, price: i64, quantity: i64) -> usize {
+    let fees_at = body.len() - usize::from(FEE_FIELDS_BYTES);
+    if fees.is_funded() {
+        fee_fields(&mut body[fees_at..], fees.for_recipient(recipient), price, quantity);
+        return body.len();
+    }
+    body[..2].copy_from_slice(&((fees_at - ENCODED_LENGTH) as u16).to_le_bytes());
+    body[6..ENCODED_LENGTH].copy_from_slice(&VERSION_WITHOUT_FEES.to_le_bytes());
+    fees_at
+}
+
+#[inline(never)]
+fn fee_fields(fields: &mut [u8], own: FillFees, price: i64, quantity: i64) {
+    let fee = own.fee(Recipient::Owner, price, quantity).unwrap_or_default();
+    fields[..16].copy_from_slice(&fee.units.to_le_bytes());
+    fields[16] = fee.decimals.wrapping_neg();
+    fields[17..].copy_from_slice(&own.0.to_le_bytes());
 }
 
 #[inline]
@@ -198,14 +226,15 @@ fn trade_busted(e: &TradeBusted, recipient: Recipient, buffer: &mut [u8]) -> usi
         Recipient::Maker => (&e.second, opposite(e.first_side)),
         Recipient::Owner => (&e.first, e.first_side),
     };
-    message!(trade_busted_codec::TradeBustedEncoder, buffer, |message| message
+    let length = message!(trade_busted_codec::TradeBustedEncoder, buffer, |message| message
         .trade_id(e.trade_id)
         .order_id(own.order_id)
         .cl_ord_id(own.cl_ord_id)
         .last_px(e.price)
         .last_qty(e.quantity)
         .instrument(e.instrument)
-        .side(side))
+        .side(side));
+    finish_trade(&mut buffer[..length], e.fees, recipient, e.price, e.quantity)
 }
 
 fn instrument_defined(e: &InstrumentDefined, buffer: &mut [u8]) -> usize {

@@ -4,6 +4,7 @@
 //! branch.
 
 use crate::protocol::command::{Attributes, Instrument, OrdType, Side, TimeInForce, TradeKind, TradingPhase};
+use crate::protocol::fees::FillFees;
 use crate::protocol::optional::Optional;
 pub use messages::{
     cancel_reason::CancelReason, mass_cancel_response::MassCancelResponse, reject_reason::RejectReason,
@@ -45,7 +46,7 @@ pub enum Event {
     TradeBusted(TradeBusted),
 }
 
-const _: () = assert!(size_of::<Event>() <= 104, "an event is written on the hot path");
+const _: () = assert!(size_of::<Event>() <= 112, "an event is written on the hot path");
 
 /// See [`Event::Accepted`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -111,6 +112,8 @@ pub struct Fill {
     pub kind: TradeKind,
     /// The exact price of a reported trade minus `price`, in hundredths of a tick. It is neither encoded nor hashed.
     pub price_offset: i8,
+    /// Terms of both fees. They are not hashed.
+    pub fees: FillFees,
 }
 
 impl Fill {
@@ -337,6 +340,8 @@ pub struct TradeBusted {
     pub instrument: u32,
     /// The side of the first party's order.
     pub first_side: Side,
+    /// Terms of the fill's fees, which are returned. They are not hashed.
+    pub fees: FillFees,
 }
 
 impl TradeBusted {

@@ -1,14 +1,16 @@
 //! Decodes the SBE events that a session receives into rows. Some kinds reuse columns, as [`EventRow`] describes: for
 //! example, a fill stores its trade id in `orig_cl_ord_id`.
 
+use crate::protocol::encode::{FEE_FIELDS_BYTES, VERSION_WITHOUT_FEES};
 use crate::protocol::event::{CancelReason, MassCancelResponse};
+use crate::protocol::fees::FillFees;
 use crate::protocol::message::current;
 use crate::protocol::rows::{EventRow, NO_PRICE};
 use messages::{
-    ReadBuf, SBE_SCHEMA_ID, SBE_SCHEMA_VERSION, accepted_codec, accepted_extended_codec, administered_codec,
-    cancelled_codec, filled_codec, instrument_defined_codec, mass_cancelled_codec,
-    message_header_codec::ENCODED_LENGTH, phase_changed_codec, reduced_codec, refreshed_codec, rejected_codec,
-    replaced_codec, trade_busted_codec, triggered_codec, uncrossed_codec,
+    ReadBuf, SBE_SCHEMA_ID, accepted_codec, accepted_extended_codec, administered_codec, cancelled_codec, filled_codec,
+    instrument_defined_codec, mass_cancelled_codec, message_header_codec::ENCODED_LENGTH, phase_changed_codec,
+    reduced_codec, refreshed_codec, rejected_codec, replaced_codec, trade_busted_codec, triggered_codec,
+    uncrossed_codec,
 };
 
 impl EventRow {
@@ -34,7 +36,7 @@ impl EventRow {
         true
     }
 
-    /// Slow path of [`EventRow::set_from_body`], for the rarer kinds and other schema versions.
+    /// Slow path of [`EventRow::set_from_body`], for the rarer kinds, funded fills and other schema versions.
     #[inline(never)]
     fn set_from_any_body(&mut self, body: &[u8]) -> bool {
         let Some(fields) = Fields::of(body) else { return false };
@@ -72,6 +74,12 @@ fn event_block_length(template: u16, version: u16) -> Option<u16> {
         filled_codec::SBE_TEMPLATE_ID if version < VERSION_2 => 46,
         reduced_codec::SBE_TEMPLATE_ID if version < VERSION_2 => 36,
         mass_cancelled_codec::SBE_TEMPLATE_ID if version < VERSION_2 => 4,
+        filled_codec::SBE_TEMPLATE_ID if version <= VERSION_WITHOUT_FEES => {
+            filled_codec::SBE_BLOCK_LENGTH - FEE_FIELDS_BYTES
+        }
+        trade_busted_codec::SBE_TEMPLATE_ID if version <= VERSION_WITHOUT_FEES => {
+            trade_busted_codec::SBE_BLOCK_LENGTH - FEE_FIELDS_BYTES
+        }
         accepted_codec::SBE_TEMPLATE_ID => accepted_codec::SBE_BLOCK_LENGTH,
         rejected_codec::SBE_TEMPLATE_ID => rejected_codec::SBE_BLOCK_LENGTH,
         filled_codec::SBE_TEMPLATE_ID => filled_codec::SBE_BLOCK_LENGTH,
@@ -106,12 +114,12 @@ macro_rules! wrap {
 }
 
 impl<'a> Fields<'a> {
-    /// Wraps `body` if it has this template and the block length of the current schema.
+    /// Wraps `body` if it has this template and the block length of the current schema, without fee fields.
     #[inline(always)]
     fn current(body: &'a [u8], template: u16) -> Option<Self> {
-        let block = event_block_length(template, SBE_SCHEMA_VERSION)?;
+        let block = event_block_length(template, VERSION_WITHOUT_FEES)?;
         let bytes = ReadBuf::new(&current(body, block, template)?[ENCODED_LENGTH..]);
-        Some(Self { bytes, template, block, version: SBE_SCHEMA_VERSION })
+        Some(Self { bytes, template, block, version: VERSION_WITHOUT_FEES })
     }
 
     /// Returns a row with only the kind set.
@@ -124,6 +132,12 @@ impl<'a> Fields<'a> {
     #[inline(always)]
     fn enum_bytes<const N: usize>(&self, at: usize) -> [u8; N] {
         std::array::from_fn(|index| self.bytes.get_u8_at(at + index))
+    }
+
+    /// Converts the field `feeTerms`, which decodes as null where it is absent.
+    #[inline(always)]
+    fn fees(&self, terms: u64) -> FillFees {
+        if self.version > VERSION_WITHOUT_FEES { FillFees(terms) } else { FillFees::NONE }
     }
 
     /// Wraps `body` if it is an engine event.
@@ -175,7 +189,7 @@ impl<'a> Fields<'a> {
             side,
             liquidity,
             orig_cl_ord_id: if self.version < VERSION_2 { 0 } else { e.trade_id() },
-            ..row
+            ..row.with_fees(self.fees(e.fee_terms()))
         }
     }
 
@@ -297,7 +311,7 @@ impl<'a> Fields<'a> {
             quantity: e.last_qty(),
             instrument: e.instrument(),
             side: e.side() as u8,
-            ..row
+            ..row.with_fees(self.fees(e.fee_terms()))
         }
     }
 }

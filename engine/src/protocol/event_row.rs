@@ -123,7 +123,8 @@ impl EventRow {
         if !self.is_two_sided() {
             return *self;
         }
-        let own = Self { contra_order_id: 0, contra_cl_ord_id: 0, contra_leaves: 0, contra_session: 0, ..*self };
+        let own = self.with_fees(self.fees().for_recipient(recipient));
+        let own = Self { contra_order_id: 0, contra_cl_ord_id: 0, contra_leaves: 0, contra_session: 0, ..own };
         if recipient != Recipient::Maker {
             return own;
         }
@@ -228,7 +229,7 @@ impl EventRow {
             quantity: e.quantity,
             instrument: e.instrument,
             side: e.first_side as u8,
-            ..row
+            ..row.with_fees(e.fees)
         }
     }
 
@@ -251,7 +252,7 @@ impl EventRow {
             liquidity: if fill.auction { Liquidity::Auction } else { Liquidity::Removed } as u8,
             orig_cl_ord_id: fill.trade_id,
             reason: fill.kind as u8,
-            ..row
+            ..row.with_fees(fill.fees)
         }
     }
 }

@@ -38,7 +38,8 @@ pub struct CommandRow {
 }
 
 /// An event as a row. Fields that do not apply to the kind are 0, and some kinds reuse fields, as noted. For the
-/// attributes of an extended order, which are all positive, 0 means absent.
+/// attributes of an extended order, which are all positive, 0 means absent. A funded fill or bust keeps its
+/// [`fees`](EventRow::fees) in `account`, `template`, `ord_type` and `time_in_force`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[repr(C)]
 pub struct EventRow {

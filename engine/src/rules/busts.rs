@@ -4,6 +4,7 @@ use super::CommandResult;
 use crate::engine::Engine;
 use crate::protocol::command::BustTrade;
 use crate::protocol::event::{Event, RejectReason, TradeBusted};
+use crate::protocol::fees::FillFees;
 
 impl Engine {
     pub(crate) fn bust_trade(&mut self, bust: &BustTrade, events: &mut Vec<Event>) -> CommandResult {
@@ -21,6 +22,7 @@ impl Engine {
             quantity: trade.quantity,
             instrument: trade.instrument,
             first_side: trade.taker_side,
+            fees: FillFees::NONE,
         }));
         Ok(())
     }

@@ -7,6 +7,7 @@ use super::{CommandResult, check};
 use crate::engine::Engine;
 use crate::protocol::command::{OptionalSide, ReportTrade, Side};
 use crate::protocol::event::{Event, Fill, Party};
+use crate::protocol::fees::FillFees;
 use messages::report_trade_codec;
 
 const NO_PARTY: Party = Party { session: 0, account: 0, order_id: 0, cl_ord_id: 0, leaves: 0 };
@@ -34,6 +35,7 @@ impl Engine {
             auction: aggressor == OptionalSide::Both,
             kind,
             price_offset,
+            fees: FillFees::NONE,
         };
         self.busts.record(&fill);
         self.sink(events).emit(Event::Filled(fill));

@@ -7,6 +7,7 @@ use engine::event::{
     AcceptedExtended, Administered, BustedParty, CancelReason, Cancelled, Event, Fill, InstrumentDefined, Party,
     PhaseChanged, Reduced, Refreshed, Replaced, TradeBusted, Triggered, Uncrossed,
 };
+use engine::fees::FillFees;
 use marketdata::message::{AUCTION, OptionalSide};
 use marketdata::{Builder, Indication, Message, Statistics};
 
@@ -100,6 +101,7 @@ fn fill(trade_id: u64, taker: (u64, i64), maker: (u64, i64), quantity: i64, pric
         trade_id,
         kind: engine::command::TradeKind::Matched,
         price_offset: 0,
+        fees: FillFees::NONE,
     })
 }
 
@@ -263,7 +265,16 @@ fn a_bust_reduces_the_volume_and_a_new_day_keeps_only_the_last_price() {
     feed.publish(&[order(3, Side::Buy, 1, 100, None), fill(2, (3, 0), (1, 4), 1, 100, false)]);
     let party = |order_id| BustedParty { order_id, cl_ord_id: 7, session: 1 };
     let (first, second, first_side) = (party(2), party(1), Side::Buy);
-    let busted = TradeBusted { trade_id: 1, first, second, price: 100, quantity: 4, instrument: 1, first_side };
+    let busted = TradeBusted {
+        trade_id: 1,
+        first,
+        second,
+        price: 100,
+        quantity: 4,
+        instrument: 1,
+        first_side,
+        fees: FillFees::NONE,
+    };
     let broken = Message::TradeBroken { trade_id: 1, price: 100, quantity: 4 };
     assert_eq!(feed.publish(&[Event::TradeBusted(busted)]), [broken]);
     assert_eq!((feed.statistics().volume, feed.statistics().trades), (1, 1));
@@ -283,7 +294,16 @@ fn busting_an_earlier_days_trade_does_not_change_the_statistics() {
     feed.publish(&[order(3, Side::Buy, 1, 100, None), fill(2, (3, 0), (1, 4), 1, 100, false)]);
     let party = |order_id| BustedParty { order_id, cl_ord_id: 7, session: 1 };
     let (first, second, first_side) = (party(2), party(1), Side::Buy);
-    let busted = TradeBusted { trade_id: 1, first, second, price: 100, quantity: 4, instrument: 1, first_side };
+    let busted = TradeBusted {
+        trade_id: 1,
+        first,
+        second,
+        price: 100,
+        quantity: 4,
+        instrument: 1,
+        first_side,
+        fees: FillFees::NONE,
+    };
     assert_eq!(
         feed.publish_all(&[Event::TradeBusted(busted)]),
         [Message::TradeBroken { trade_id: 1, price: 100, quantity: 4 }]

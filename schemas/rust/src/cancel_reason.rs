@@ -16,6 +16,7 @@ pub enum CancelReason {
     InstrumentDelisted = 0x14_u8,
     InstrumentAmended = 0x15_u8,
     Executed = 0x16_u8,
+    InsufficientFunds = 0x17_u8,
     #[default]
     NullVal = 0xff_u8,
 }
@@ -38,6 +39,7 @@ impl From<u8> for CancelReason {
             0x14_u8 => Self::InstrumentDelisted,
             0x15_u8 => Self::InstrumentAmended,
             0x16_u8 => Self::Executed,
+            0x17_u8 => Self::InsufficientFunds,
             _ => Self::NullVal,
         }
     }
@@ -61,6 +63,7 @@ impl From<CancelReason> for u8 {
             CancelReason::InstrumentDelisted => 0x14_u8,
             CancelReason::InstrumentAmended => 0x15_u8,
             CancelReason::Executed => 0x16_u8,
+            CancelReason::InsufficientFunds => 0x17_u8,
             CancelReason::NullVal => 0xff_u8,
         }
     }
@@ -86,6 +89,7 @@ impl core::str::FromStr for CancelReason {
             "InstrumentDelisted" => Ok(Self::InstrumentDelisted),
             "InstrumentAmended" => Ok(Self::InstrumentAmended),
             "Executed" => Ok(Self::Executed),
+            "InsufficientFunds" => Ok(Self::InsufficientFunds),
             _ => Ok(Self::NullVal),
         }
     }
@@ -109,6 +113,7 @@ impl core::fmt::Display for CancelReason {
             Self::InstrumentDelisted => write!(f, "InstrumentDelisted"),
             Self::InstrumentAmended => write!(f, "InstrumentAmended"),
             Self::Executed => write!(f, "Executed"),
+            Self::InsufficientFunds => write!(f, "InsufficientFunds"),
             Self::NullVal => write!(f, "NullVal"),
         }
     }

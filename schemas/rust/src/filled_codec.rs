@@ -7,7 +7,7 @@ pub use crate::SBE_SCHEMA_ID;
 pub use crate::SBE_SCHEMA_VERSION;
 pub use crate::SBE_SEMANTIC_VERSION;
 
-pub const SBE_BLOCK_LENGTH: u16 = 54;
+pub const SBE_BLOCK_LENGTH: u16 = 79;
 pub const SBE_TEMPLATE_ID: u16 = 42;
 
 pub mod encoder {
@@ -192,6 +192,70 @@ pub mod encoder {
             self.get_buf_mut().put_u64_at(offset, value);
             self
         }
+
+        /// primitive field 'feeLow'
+        /// - min value: 0
+        /// - max value: -2
+        /// - null value: 0xffffffffffffffff_u64
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 54
+        /// - encodedLength: 8
+        /// - version: 7
+        #[inline]
+        pub fn fee_low(&mut self, value: u64) -> &mut Self {
+            let offset = self.offset + 54;
+            self.get_buf_mut().put_u64_at(offset, value);
+            self
+        }
+
+        /// primitive field 'feeHigh'
+        /// - min value: -9223372036854775807
+        /// - max value: 9223372036854775807
+        /// - null value: -9223372036854775808_i64
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 62
+        /// - encodedLength: 8
+        /// - version: 7
+        #[inline]
+        pub fn fee_high(&mut self, value: i64) -> &mut Self {
+            let offset = self.offset + 62;
+            self.get_buf_mut().put_i64_at(offset, value);
+            self
+        }
+
+        /// primitive field 'feeExponent'
+        /// - min value: -127
+        /// - max value: 127
+        /// - null value: -128_i8
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 70
+        /// - encodedLength: 1
+        /// - version: 7
+        #[inline]
+        pub fn fee_exponent(&mut self, value: i8) -> &mut Self {
+            let offset = self.offset + 70;
+            self.get_buf_mut().put_i8_at(offset, value);
+            self
+        }
+
+        /// primitive field 'feeTerms'
+        /// - min value: 0
+        /// - max value: -2
+        /// - null value: 0xffffffffffffffff_u64
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 71
+        /// - encodedLength: 8
+        /// - version: 7
+        #[inline]
+        pub fn fee_terms(&mut self, value: u64) -> &mut Self {
+            let offset = self.offset + 71;
+            self.get_buf_mut().put_u64_at(offset, value);
+            self
+        }
     }
 } // end encoder
 
@@ -327,6 +391,46 @@ pub mod decoder {
             }
 
             self.get_buf().get_u64_at(self.offset + 46)
+        }
+
+        /// primitive field - 'REQUIRED'
+        #[inline]
+        pub fn fee_low(&self) -> u64 {
+            if self.acting_version() < 7 {
+                return 0xffffffffffffffff_u64;
+            }
+
+            self.get_buf().get_u64_at(self.offset + 54)
+        }
+
+        /// primitive field - 'REQUIRED'
+        #[inline]
+        pub fn fee_high(&self) -> i64 {
+            if self.acting_version() < 7 {
+                return -9223372036854775808_i64;
+            }
+
+            self.get_buf().get_i64_at(self.offset + 62)
+        }
+
+        /// primitive field - 'REQUIRED'
+        #[inline]
+        pub fn fee_exponent(&self) -> i8 {
+            if self.acting_version() < 7 {
+                return -128_i8;
+            }
+
+            self.get_buf().get_i8_at(self.offset + 70)
+        }
+
+        /// primitive field - 'REQUIRED'
+        #[inline]
+        pub fn fee_terms(&self) -> u64 {
+            if self.acting_version() < 7 {
+                return 0xffffffffffffffff_u64;
+            }
+
+            self.get_buf().get_u64_at(self.offset + 71)
         }
     }
 } // end decoder

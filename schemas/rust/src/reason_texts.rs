@@ -17,12 +17,12 @@ pub fn reject_text(reason: RejectReason) -> &'static str {
         RejectReason::DuplicateClOrdId => "the client order id is in use by a live order of this session; choose another",
         RejectReason::UnknownOrder => "the session has no live order with this id; it was filled, cancelled or never accepted",
         RejectReason::QuantityNotAboveFilled => "the new quantity must be greater than the filled quantity",
-        RejectReason::InstrumentExists => "an instrument with this id is already defined with a different symbol, tick size or lot size",
+        RejectReason::InstrumentExists => "an instrument with this id is already defined with a different symbol, tick size, lot size or assets",
         RejectReason::InvalidInstrument => "the instrument id, symbol, tick size or lot size is out of range",
         RejectReason::BookFull => "the venue has reached its limit of live orders",
         RejectReason::Skipped => "an operator skipped the command because its execution failed",
         RejectReason::InvalidClOrdId => "the client order id must be at least 1",
-        RejectReason::NotAllowed => "the user lacks the required role: trade for orders, administer for operator commands, publish for messages",
+        RejectReason::NotAllowed => "the user lacks the required role: trade for orders, administer for operator commands, publish for messages, treasury for transfers",
         RejectReason::InvalidStopPrice => "the stop price is missing or out of range, or the order is not a stop order",
         RejectReason::InvalidDisplayQuantity => "the display quantity is out of range or below 1/1000 of the order quantity, or the order cannot rest",
         RejectReason::InvalidMinimumQuantity => "the minimum quantity is out of range, or is not allowed, as on stop and fill-or-kill orders",
@@ -62,6 +62,23 @@ pub fn reject_text(reason: RejectReason) -> &'static str {
         RejectReason::InstrumentDelisted => "the instrument has been delisted",
         RejectReason::InstrumentAmended => "the instrument's symbol, tick size or lot size has changed; fetch its new terms and retry",
         RejectReason::InvalidAmendment => "the new id is not above the old one, a size is too far from an earlier one, or the instrument was amended too often",
+        RejectReason::InsufficientFunds => "insufficient funds; reduce the size, cancel open orders or deposit more",
+        RejectReason::UnknownAsset => "the asset is not defined; check its name, or define it first",
+        RejectReason::InvalidAsset => "an asset needs a valid name and 0 to 18 decimals that never change, base and quote must differ, and at most 4,096 assets can exist",
+        RejectReason::InexactSizes => "a lot must be whole units of the base asset, and tick size times lot size whole units of the quote asset with at most five significant digits; neither may exceed the maximum supply",
+        RejectReason::InvalidFees => "fees need a funded instrument or an owner, rates within a cap of at most 10%, and a taker rate of at least 0; at most 65,536 owners' rates can be set",
+        RejectReason::InstrumentHasOrders => "an instrument with live orders cannot be funded or change its fee cap; cancel its orders first",
+        RejectReason::InvalidOwner => "the owner's name or account is not valid, or the transfer names the same wallet twice",
+        RejectReason::InvalidAmount => "the amount must be positive, within the asset's maximum supply, and have no more decimals than the asset",
+        RejectReason::SupplyExceeded => "the deposit or bust would take a balance beyond the asset's maximum supply",
+        RejectReason::OwnerInDeficit => "a bust has left a wallet of this owner in deficit; cancel its orders or deposit funds first",
+        RejectReason::TooManyWallets => "the venue has reached its limit of wallets; use an existing account",
+        RejectReason::InvalidSource => "a source needs a name of 1 to 16 visible ASCII characters and numbers from 1, and at most 256 sources can exist",
+        RejectReason::TransferGap => "the number is above the source's next one; send the missing transfers first",
+        RejectReason::TransferNumberReused => "the source has already used this number for a different transfer; use its next number",
+        RejectReason::TransferTooOld => "the source used this number too long ago to repeat its result; look it up in the journal",
+        RejectReason::UnknownWithdrawal => "the source has no pending withdrawal with this number; it was settled or never accepted",
+        RejectReason::TooManyWithdrawals => "the venue has reached its limit of pending withdrawals; settle some first",
         RejectReason::NullVal => "",
     }
 }
@@ -90,6 +107,7 @@ pub fn cancel_text(reason: CancelReason) -> &'static str {
             "the instrument's symbol, tick size or lot size has changed"
         }
         CancelReason::Executed => "the quantity was executed in a reported trade",
+        CancelReason::InsufficientFunds => "insufficient funds when the stop order was triggered",
         CancelReason::NullVal => "",
     }
 }

@@ -86,18 +86,26 @@ impl Roles {
         };
         self
     }
+
+    #[inline]
+    pub fn get_treasury(&self) -> bool {
+        0 != self.0 & (1 << 5)
+    }
+
+    #[inline]
+    pub fn set_treasury(&mut self, value: bool) -> &mut Self {
+        self.0 = if value {
+            self.0 | (1 << 5)
+        } else {
+            self.0 & !(1 << 5)
+        };
+        self
+    }
 }
 impl core::fmt::Debug for Roles {
     #[inline]
     fn fmt(&self, fmt: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
-        write!(
-            fmt,
-            "Roles[trade(0)={},administer(1)={},observe(2)={},gateway(3)={},publish(4)={}]",
-            self.get_trade(),
-            self.get_administer(),
-            self.get_observe(),
-            self.get_gateway(),
-            self.get_publish(),
-        )
+        write!(fmt, "Roles[trade(0)={},administer(1)={},observe(2)={},gateway(3)={},publish(4)={},treasury(5)={}]",
+            self.get_trade(),self.get_administer(),self.get_observe(),self.get_gateway(),self.get_publish(),self.get_treasury(),)
     }
 }
