@@ -10,6 +10,7 @@ from seriatim.engine.client_events import ClientEvent
 from seriatim.engine.event_columns import columns_of, sources_of
 from seriatim.engine.event_rows import EVENT, ColumnName, EventRow, client_event_of, event_values
 from seriatim.engine.events import EventKind
+from seriatim.engine.fill_fees import fee_column
 
 _item = np.ndarray.__getitem__
 _T = TypeVar("_T", bound=np.generic)
@@ -85,6 +86,21 @@ class EventArray(np.ndarray):
     """The `SelfTradePrevention` of an extended order."""
     instructions = _Accessor(np.uint16, sources_of("instructions"))
     """The `ExecInst` flags of an extended order."""
+
+    @property
+    def fee(self) -> NDArray[np.object_]:
+        """The fee that a fill charges or a bust reverses: a `Decimal` in the quote asset, negative for a rebate."""
+        return self._fees(is_contra=False)
+
+    @property
+    def contra_fee(self) -> NDArray[np.object_]:
+        """The other party's fee, in a fill or a bust that has both parties."""
+        return self._fees(is_contra=True)
+
+    def _fees(self, *, is_contra: bool) -> NDArray[np.object_]:
+        fees = fee_column(self.view(np.ndarray), is_contra=is_contra)
+        fees.flags.writeable = False
+        return fees
 
     def typed(self) -> list[ClientEvent]:
         """Return the events as objects, for `match`. Raises `ArrayError` for a row that this release does not know."""

@@ -8,6 +8,7 @@ import numpy as np
 
 from seriatim.engine.commands import NO_PRICE
 from seriatim.engine.events import EventKind
+from seriatim.engine.fill_fees import FEE_COLUMNS, fee_column, is_funded
 from seriatim.schemas import (
     SCHEMA,
     CancelReason,
@@ -106,6 +107,10 @@ def _split_reused(rows: np.ndarray) -> dict[str, np.ndarray]:
             column = columns.setdefault(alias, np.zeros(len(rows), rows.dtype[name]))
             column[of_kind] = rows[name][of_kind]
             columns[name][of_kind] = 0
+    if (funded := is_funded(rows)).any():
+        columns["fee"], columns["contra_fee"] = fee_column(rows), fee_column(rows, is_contra=True)
+        for name in FEE_COLUMNS:
+            columns[name][funded] = 0
     return columns
 
 

@@ -3,6 +3,7 @@
 import struct
 from collections import namedtuple
 from collections.abc import Callable, Iterator
+from decimal import Decimal
 from functools import cache
 from typing import TYPE_CHECKING, Any, Literal, TypeAlias
 
@@ -34,6 +35,7 @@ from seriatim.engine.events import (
     Triggered,
     Uncrossed,
 )
+from seriatim.engine.fill_fees import fee_of, fee_terms
 from seriatim.engine.stamp import stamped
 from seriatim.engine.values import check_rows, is_output_buffer
 from seriatim.schemas import (
@@ -122,7 +124,8 @@ Some kinds reuse fields. Fill and bust: the trade id in `orig_cl_ord_id`. Mass c
 command's id in `account`. Extended order, with 0 for none: `stop_price` in `contra_order_id`, `display_quantity` in
 `contra_leaves`, `minimum_quantity` in `contra_cl_ord_id`, `expire_time_ns` in `orig_cl_ord_id`, `self_trade_group` in
 `contra_session`, instructions in `template_id`, `self_trade_prevention` in `reason`. `EventArray` has a named accessor
-for each. A reported trade is a fill whose order ids are 0, with its `TradeKind` in `reason`.
+for each. A reported trade is a fill whose order ids are 0, with its `TradeKind` in `reason`. A funded fill or bust
+has the terms of its fees in `account`, `template_id`, `ord_type` and `time_in_force`; read `EventArray.fee` instead.
 """
 
 EventValues = namedtuple("EventValues", EVENT.names or (), rename=False)  # noqa: PYI024  the names are those of the dtype
@@ -153,12 +156,19 @@ def _accepted(r: EventValues) -> Accepted:
     return Accepted(r.order_id, r.cl_ord_id, price, r.quantity, r.session, r.instrument, r.account, *enums)
 
 
+def _fees(r: EventValues) -> tuple[Decimal | None, Decimal | None]:
+    if not (r.template_id or r.ord_type or r.time_in_force):
+        return None, None
+    terms, value = fee_terms(r.account, r.template_id, r.ord_type, r.time_in_force), r.price * r.quantity
+    return fee_of(terms, value), fee_of(terms, value, is_contra=True) if r.contra_order_id else None
+
+
 def _filled(r: EventValues) -> Filled:
     own = Party(r.order_id, r.cl_ord_id, r.leaves, r.session)
     contra = Party(r.contra_order_id, r.contra_cl_ord_id, r.contra_leaves, r.contra_session)
     visible_contra = contra if contra.order_id else None
     side, liquidity, trade_id = _member(Side, r.side), _member(Liquidity, r.liquidity), r.orig_cl_ord_id
-    return Filled(own, visible_contra, r.price, r.quantity, r.instrument, side, liquidity, trade_id)
+    return Filled(own, visible_contra, r.price, r.quantity, r.instrument, side, liquidity, trade_id, *_fees(r))
 
 
 def _reduced(r: EventValues) -> Reduced:
@@ -193,7 +203,9 @@ def _accepted_extended(r: EventValues) -> AcceptedExtended:
 def _busted(r: EventValues) -> TradeBusted:
     own = BustedParty(r.order_id, r.cl_ord_id, r.session)
     contra = BustedParty(r.contra_order_id, r.contra_cl_ord_id, r.contra_session) if r.contra_order_id else None
-    return TradeBusted(r.orig_cl_ord_id, own, contra, r.price, r.quantity, r.instrument, _member(Side, r.side))
+    return TradeBusted(
+        r.orig_cl_ord_id, own, contra, r.price, r.quantity, r.instrument, _member(Side, r.side), *_fees(r)
+    )
 
 
 _DECODERS: dict[int, Callable[[EventValues], Event]] = {

@@ -1,9 +1,11 @@
 """Formats events as text: `Filled own={order_id=7 …} price=10050 …`."""
 
 from dataclasses import fields, is_dataclass
+from decimal import Decimal
 from enum import Enum
 from typing import Any
 
+from seriatim.engine.amounts import amount_text
 from seriatim.engine.events import Event
 
 
@@ -20,4 +22,6 @@ def _fields_text(record: Any) -> str:
 def _value_text(value: Any) -> str:
     if is_dataclass(value):
         return "{" + _fields_text(value) + "}"
+    if isinstance(value, Decimal):
+        return amount_text(value)
     return value.name if isinstance(value, Enum) else str(value)

@@ -1,8 +1,10 @@
 """Engine events, one class per kind. `event_rows` has the array form."""
 
 from dataclasses import dataclass
+from decimal import Decimal
 from enum import IntEnum
 
+from seriatim._common.pickles import loads_older_pickles
 from seriatim.engine.commands import Instrument
 from seriatim.engine.stamp import Stamped
 from seriatim.schemas import (
@@ -81,6 +83,7 @@ class Party:
     session: int
 
 
+@loads_older_pickles
 @dataclass(frozen=True, slots=True)
 class Filled(Stamped):
     """A trade at the resting order's price or the auction price. In an engine's own events `contra` is the maker, or
@@ -97,6 +100,10 @@ class Filled(Stamped):
     liquidity: Liquidity
     trade_id: int
     """The same for both parties. Trade ids ascend from 1."""
+    fee: Decimal | None = None
+    """The fee that `own` pays in the quote asset, negative for a rebate. None if the trade is not funded."""
+    contra_fee: Decimal | None = None
+    """The same for `contra`, if the event has one."""
 
     @property
     def order_id(self) -> int:
@@ -258,6 +265,7 @@ class BustedParty:
     session: int
 
 
+@loads_older_pickles
 @dataclass(frozen=True, slots=True)
 class TradeBusted(Stamped):
     """A trade was voided; the orders are unchanged. `own` is the taker, or the buyer in an auction, and `side` is its
@@ -271,6 +279,10 @@ class TradeBusted(Stamped):
     quantity: int
     instrument: int
     side: Side
+    fee: Decimal | None = None
+    """The `fee` of the fill, which is reversed."""
+    contra_fee: Decimal | None = None
+    """The same for `contra`, if the event has one."""
 
 
 Event = (
