@@ -6,8 +6,10 @@
 use crate::checkpoint::SessionCheckpoint;
 use crate::cost_basis::{CostBasis, Holding};
 use crate::encoding::{Decoder, Encoder};
+use crate::fees::SessionFees;
 use crate::lineages::Lineages;
 use engine::command::Side;
+use engine::fees::FillFees;
 use engine::limits::TRADES_KEPT;
 use engine::order_state::trade_id;
 use engine::rows::EventRow;
@@ -16,6 +18,8 @@ use std::collections::{BTreeMap, VecDeque};
 
 /// The first byte of the encoding. A FIX gateway's state, which has the same place in a checkpoint, never has it.
 const FORMAT: u8 = 64;
+/// Replaces it once the session has had a funded execution.
+const FORMAT_WITH_FEES: u8 = 65;
 
 /// Holdings by the instrument's [first id](Lineages::first_id). `None` marks a cost that has overflowed.
 pub type Totals = BTreeMap<u32, Option<Holding>>;
@@ -39,6 +43,8 @@ pub struct Bust {
     pub price: i64,
     /// Its quantity, in lots.
     pub quantity: i64,
+    /// The terms of its fee.
+    pub fees: FillFees,
 }
 
 /// A session's holdings.
@@ -55,6 +61,8 @@ pub struct Holdings {
     cache: Option<(Totals, usize)>,
     /// All busts, by order id and oldest first. A search of the history needs those beyond the events that it replays.
     pub busts: BTreeMap<u64, Vec<Bust>>,
+    /// The fees that a gateway starts from. Only the ledger updates them.
+    pub fees: SessionFees,
 }
 
 impl Holdings {
@@ -80,7 +88,7 @@ impl Holdings {
         let fill = Fill { trade_id: trade_id(event), instrument: event.instrument, lots, price: event.price };
         let is_bust = u16::from(event.kind) == trade_busted_codec::SBE_TEMPLATE_ID;
         if is_bust {
-            let bust = Bust { seq: event.seq, price: event.price, quantity: event.quantity };
+            let bust = Bust { seq: event.seq, price: event.price, quantity: event.quantity, fees: event.fees() };
             self.busts.entry(event.order_id).or_default().push(bust);
         }
         self.add(fill, is_bust);
@@ -132,8 +140,12 @@ impl Holdings {
 
     /// Encodes the holdings. [`Holdings::settle`] must have been called with all of their instruments.
     pub fn encode(&self) -> Vec<u8> {
-        let mut bytes = vec![FORMAT];
+        let has_fees = !self.fees.is_empty();
+        let mut bytes = vec![if has_fees { FORMAT_WITH_FEES } else { FORMAT }];
         let out = &mut Encoder(&mut bytes);
+        if has_fees {
+            self.fees.write(out);
+        }
         out.count(self.settled.len());
         for (first_id, holding) in &self.settled {
             out.unsigned(*first_id);
@@ -153,15 +165,21 @@ impl Holdings {
             out.unsigned(bust.seq);
             out.signed(bust.price);
             out.signed(bust.quantity);
+            if has_fees {
+                out.unsigned(bust.fees.0);
+            }
         }
         bytes
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
-        let input = &mut Decoder(bytes.strip_prefix(&[FORMAT])?);
+        let (format, bytes) = bytes.split_first().filter(|(format, _)| [FORMAT, FORMAT_WITH_FEES].contains(format))?;
+        let (input, has_fees) = (&mut Decoder(bytes), *format == FORMAT_WITH_FEES);
+        let fees = if has_fees { SessionFees::read(input)? } else { SessionFees::default() };
         let settled = input
             .list(|input| Some((input.unsigned()?, if input.flag()? { Some(Holding::read(input)?) } else { None })))?;
-        let (mut holdings, mut trade_id) = (Self { settled: Totals::from_iter(settled), ..Self::default() }, 0_u64);
+        let (mut holdings, mut trade_id) =
+            (Self { settled: Totals::from_iter(settled), fees, ..Self::default() }, 0_u64);
         for _ in 0..input.unsigned::<usize>()? {
             trade_id = trade_id.checked_add(input.unsigned()?)?;
             let (instrument, lots, price) = (input.unsigned()?, input.signed()?, input.signed()?);
@@ -169,7 +187,8 @@ impl Holdings {
         }
         while !input.0.is_empty() {
             let busts = holdings.busts.entry(input.unsigned()?).or_default();
-            busts.push(Bust { seq: input.unsigned()?, price: input.signed()?, quantity: input.signed()? });
+            let (seq, price, quantity) = (input.unsigned()?, input.signed()?, input.signed()?);
+            busts.push(Bust { seq, price, quantity, fees: FillFees(if has_fees { input.unsigned()? } else { 0 }) });
         }
         Some(holdings)
     }
@@ -178,8 +197,9 @@ impl Holdings {
 impl Bust {
     /// Returns as much of the bust's event as an order's state depends on.
     pub fn event(&self) -> EventRow {
-        let Self { seq, price, quantity } = *self;
+        let Self { seq, price, quantity, fees } = *self;
         EventRow { kind: trade_busted_codec::SBE_TEMPLATE_ID as u8, seq, price, quantity, ..EventRow::default() }
+            .with_fees(fees)
     }
 }
 

@@ -137,8 +137,9 @@ impl<G: GatewayState> Ledger<G> {
             self.lineages = Lineages::of(replica.engine());
         }
         let slot = self.slot_or_add(event.session, Some(replica));
-        if let Some(named) = &mut self.sessions[slot].named {
+        if let SessionLedger { named: Some(named), orders, .. } = &mut self.sessions[slot] {
             let holdings = named.holdings();
+            holdings.fees.apply(event, || Some(orders.find(event.order_id)?.1.seq));
             holdings.apply(event);
             holdings.settle(&self.lineages);
         }

@@ -6,6 +6,7 @@ pub mod checkpoint;
 pub mod cost_basis;
 pub mod day_volumes;
 pub mod encoding;
+pub mod fees;
 pub mod frame_rows;
 pub mod gateway_state;
 pub mod holdings;

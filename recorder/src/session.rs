@@ -120,6 +120,9 @@ impl<G: GatewayState> SessionLedger<G> {
         order.now.apply(event);
         if order.now.state != State::Live {
             self.orders.remove(slot);
+            if let Some(holdings) = self.named.as_mut().and_then(|named| named.holdings.as_mut()) {
+                holdings.fees.orders.remove(&event.order_id);
+            }
         } else if let Some(entered) = entered {
             order.entered = Some(Box::new(entered));
         }

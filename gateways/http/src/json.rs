@@ -71,6 +71,11 @@ impl<'a> Object<'a> {
         serde_json::to_writer(self.name(name), text).expect("writing to a Vec cannot fail");
     }
 
+    /// Writes a value as a string, without allocating.
+    pub fn display(&mut self, name: &str, value: impl std::fmt::Display) {
+        serde_json::to_writer(self.name(name), &format_args!("{value}")).expect("writing to a Vec cannot fail");
+    }
+
     /// Writes a feed id in hexadecimal.
     pub fn feed(&mut self, feed: u64) {
         self.literal("feed", &format!("{feed:016x}"));

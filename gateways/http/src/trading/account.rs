@@ -5,6 +5,8 @@ use crate::trading::listings::Listings;
 use crate::trading::names::{LIQUIDITIES, SELF_TRADE_PREVENTIONS, SIDES, TIMES_IN_FORCE, TYPES, name_of};
 use crate::trading::orders::{Execution, OrderTracker, TrackedOrder};
 use crate::trading::timeline::{Cursor, ResumePoint};
+use engine::Recipient;
+use engine::fees::Amount;
 use engine::order_state::{Order, State};
 use gateways::decimal::{Decimal, Size, append_amount, append_integer};
 use marketdata::Terms;
@@ -50,11 +52,12 @@ pub(super) fn write_query(
     match query {
         AccountQuery::Order(id) => {
             let tracked = orders.find(id).ok_or(QueryError::Gone)?;
-            write_order(text, tracked, &tracked.now, terms_of(&tracked.now, listings)?);
+            write_order(text, tracked, current(tracked), terms_of(&tracked.now, listings)?);
         }
         AccountQuery::Entered(id) => {
             let tracked = orders.find(id).ok_or(QueryError::Gone)?;
-            write_order(text, tracked, &tracked.entered, terms_of(&tracked.now, listings)?);
+            let fee = tracked.fees.as_ref().map(|fees| Amount { units: fees.entered, ..fees.now });
+            write_order(text, tracked, (&tracked.entered, fee), terms_of(&tracked.now, listings)?);
         }
         AccountQuery::Executions(after) if after != ResumePoint::default() && !orders.can_resume(after) => {
             return Err(QueryError::Gone);
@@ -129,7 +132,7 @@ pub(super) fn write_orders<'a>(
 ) -> Result<(), QueryError> {
     let orders =
         orders.map(|tracked| Ok((tracked, terms_of(&tracked.now, listings)?))).collect::<Result<Vec<_>, _>>()?;
-    list(text, orders.into_iter(), |(tracked, terms), text| write_order(text, tracked, &tracked.now, terms));
+    list(text, orders.into_iter(), |(tracked, terms), text| write_order(text, tracked, current(tracked), terms));
     Ok(())
 }
 
@@ -137,8 +140,18 @@ fn terms_of<'a>(order: &Order, listings: &'a Listings) -> Result<&'a Terms, Quer
     listings.terms(order.instrument).ok_or(QueryError::UnknownInstrument)
 }
 
-/// Writes an order in the given state.
-fn write_order(text: &mut Vec<u8>, tracked: &TrackedOrder, order: &Order, terms: &Terms) {
+fn current(tracked: &TrackedOrder) -> (&Order, Option<Amount>) {
+    (&tracked.now, tracked.fees.as_ref().map(|fees| fees.now))
+}
+
+fn write_fee(fields: &mut Object, fee: Option<Amount>) {
+    if let Some(fee) = fee {
+        fields.display("fee", fee);
+    }
+}
+
+/// Writes an order in the given state, and with the sum of its fees in that state.
+fn write_order(text: &mut Vec<u8>, tracked: &TrackedOrder, (order, fee): (&Order, Option<Amount>), terms: &Terms) {
     let Terms { tick_size: tick, lot_size: lot, .. } = *terms;
     let mut fields = Object::new(text);
     fields.number("id", order.order_id);
@@ -164,6 +177,7 @@ fn write_order(text: &mut Vec<u8>, tracked: &TrackedOrder, order: &Order, terms:
     write_terms(&mut fields, order, terms);
     if order.traded > 0 {
         write_average(fields.name("average_price"), order, tick);
+        write_fee(&mut fields, fee);
     }
     if order.state != State::Live {
         write_time(tracked.end_ns, fields.name("end_time"));
@@ -239,6 +253,7 @@ pub(super) fn write_executions<'a>(
         fields.literal("side", name_of(SIDES, execution.side.into()));
         fields.amount("price", execution.price, terms.tick_size);
         fields.amount("quantity", execution.quantity, terms.lot_size);
+        write_fee(&mut fields, execution.fees.fee(Recipient::Owner, execution.price, execution.quantity));
         if execution.liquidity != Liquidity::NullVal {
             fields.literal("liquidity", name_of(LIQUIDITIES, execution.liquidity));
         }

@@ -96,7 +96,7 @@ impl HistoryPage {
             {
                 let mut order = order.clone();
                 let busts = self.busts.get(&event.order_id).into_iter().flatten();
-                busts.filter(|bust| bust.seq > event.seq).for_each(|bust| order.now.apply(&bust.event()));
+                busts.filter(|bust| bust.seq > event.seq).for_each(|bust| order.apply_event(&bust.event()));
                 if filter.is_filled.is_none_or(|wanted| wanted == (order.now.state == State::Filled)) {
                     self.orders.insert(number, order);
                 }

@@ -4,6 +4,7 @@ mod checkpoint;
 
 use crate::trading::client_order_id::{cl_ord_id_of, client_order_id};
 use crate::trading::timeline::{Cursor, ResumePoint, Timeline};
+use engine::fees::FillFees;
 use engine::order_state::{Order, State, trade_id};
 use engine::rows::EventRow;
 use messages::event_flags::EventFlags;
@@ -13,6 +14,7 @@ use messages::{
     mass_cancel_response::MassCancelResponse, mass_cancelled_codec, outcome_codec, session_closed_codec, side::Side,
     trade_busted_codec,
 };
+use recorder::fees::OrderFees;
 use recorder::holdings::Holdings;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
@@ -38,6 +40,8 @@ pub struct TrackedOrder {
     pub end_ns: i64,
     /// The client's own name for it.
     pub client_order_id: Option<Rc<str>>,
+    /// Its fees, once it has had a funded fill.
+    pub fees: Option<Box<OrderFees>>,
     seq: u64,
     /// The seq at which it ended; 0 while it is live.
     pub(super) end_seq: u64,
@@ -66,6 +70,8 @@ pub struct Execution {
     pub liquidity: Liquidity,
     /// True for a bust.
     pub is_busted: bool,
+    /// The terms of the fee.
+    pub fees: FillFees,
 }
 
 /// The result of a command, taken from its first event.
@@ -255,6 +261,7 @@ impl OrderTracker {
                 time_ns: event.time_ns,
                 end_ns: 0,
                 client_order_id,
+                fees: None,
                 seq: event.seq,
                 end_seq: 0,
             };
@@ -296,6 +303,7 @@ impl OrderTracker {
             price: event.price,
             quantity: event.quantity,
             is_busted,
+            fees: event.fees(),
         });
     }
 
@@ -345,8 +353,11 @@ impl OrderTracker {
 }
 
 impl TrackedOrder {
-    fn apply_event(&mut self, event: &EventRow) {
+    pub(super) fn apply_event(&mut self, event: &EventRow) {
         self.now.apply(event);
+        if event.fees().is_funded() {
+            self.fees.get_or_insert_default().apply(event, self.seq);
+        }
         if u16::from(event.kind) == messages::replaced_codec::SBE_TEMPLATE_ID {
             self.now.cl_ord_id = event.cl_ord_id;
         }

@@ -21,6 +21,7 @@ impl OrderTracker {
             holdings: Holdings::resume(checkpoint),
             ..Self::default()
         };
+        let fees = std::mem::take(&mut orders.holdings.fees);
         for order in &checkpoint.orders {
             let tracked = TrackedOrder {
                 now: order.now,
@@ -28,6 +29,7 @@ impl OrderTracker {
                 time_ns: order.time_ns,
                 end_ns: 0,
                 client_order_id: from_trailer(&order.fields).map(Into::into),
+                fees: fees.orders.get(&order.now.order_id).copied().map(Box::new),
                 seq: order.seq,
                 end_seq: 0,
             };
@@ -37,7 +39,7 @@ impl OrderTracker {
             let lots = orders.positions.entry(position.instrument).or_default();
             *lots = lots.wrapping_add(position.lots as i64); // exact whenever the sum over all accounts fits
         }
-        for execution in &checkpoint.executions {
+        for (later, execution) in checkpoint.executions.iter().rev().enumerate().rev() {
             orders.push_execution(Execution {
                 cursor: cursor(execution.number, execution.time_ns, execution.epoch),
                 order_id: execution.order_id,
@@ -49,6 +51,7 @@ impl OrderTracker {
                 client_order_id: from_trailer(&execution.fields).map(Into::into),
                 liquidity: execution.liquidity.into(),
                 is_busted: execution.is_bust,
+                fees: fees.of_execution(later),
             });
         }
         if checkpoint.last_evicted != 0 {
