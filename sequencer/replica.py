@@ -136,6 +136,14 @@ class Replica(Closeable):
         """
         return self._native.may_log_on(native_name(user), session, is_gateway)
 
+    def write_funds(self, owner: str | None = None) -> bytes:
+        """The funds of one or all owners, as the payload of a snapshot's FUND section."""
+        return self._native.write_funds(None if owner is None else native_name(owner))
+
+    def owner_of(self, session: int) -> str:
+        """The owner of a session's wallets: its tenant, or else its user."""
+        return self._native.owner_of(session).rstrip(b"\0").decode("ascii")
+
     def is_disabled(self, user: str) -> bool:
         """True if the user is disabled, or was removed from the list of users."""
         return self._native.is_disabled(native_name(user))

@@ -11,6 +11,7 @@ use crate::protocol::event_sink::EventSink;
 use crate::protocol::hash;
 use crate::venue::busts::Busts;
 use crate::venue::calendars::Calendars;
+use crate::venue::funds::Funds;
 use crate::venue::grace_periods::GracePeriods;
 use crate::venue::instrument_rules::InstrumentRules;
 use crate::venue::life_cycles::LifeCycles;
@@ -44,6 +45,7 @@ pub struct Engine {
     pub(crate) instrument_rules: InstrumentRules,
     pub(crate) life_cycles: LifeCycles,
     pub(crate) risk: Risk,
+    pub(crate) funds: Funds,
     pub(crate) grace_periods: GracePeriods,
     pub(crate) users: Users,
     pub(crate) statuses: Statuses,
@@ -81,6 +83,7 @@ impl Engine {
             instrument_rules: InstrumentRules::default(),
             life_cycles: LifeCycles::default(),
             risk: Risk::default(),
+            funds: Funds::default(),
             grace_periods: GracePeriods::default(),
             users: Users::default(),
             statuses: Statuses::default(),
@@ -92,6 +95,7 @@ impl Engine {
     /// later. The index is not preallocated, because an oversized index wastes cache. Fails if memory runs out.
     pub fn preallocate(&mut self, orders: u32) -> Result<(), TryReserveError> {
         self.books.orders.preallocate(orders as usize)?;
+        self.funds.preallocate(self.books.orders.live() as usize + orders as usize)?;
         self.busts.preallocate()
     }
 
@@ -146,6 +150,7 @@ impl Engine {
             self.last_order_id = last;
             self.trades.last_id += (last - trade_id).next_multiple_of(TRADES_KEPT as u64);
             self.trades.skipped.push(trade_id + 1..=self.trades.last_id);
+            self.funds.sources.values_mut().for_each(|source| source.restored_after = source.last_number);
         }
         is_allowed
     }

@@ -4,7 +4,7 @@
 use crate::book::prefetcher::LOOKAHEAD;
 use crate::engine::Engine;
 use crate::logic::{
-    GENERATIONS, GRACE_PERIODS, LIFE_CYCLES, LOGIC_VERSION, LOGIC_VERSION_MIN, ORDER_ADDRESSING, OWNERSHIP,
+    FUNDS, GENERATIONS, GRACE_PERIODS, LIFE_CYCLES, LOGIC_VERSION, LOGIC_VERSION_MIN, ORDER_ADDRESSING, OWNERSHIP,
     REPORTED_TRADES, USER_STATUS, VENUE_CONTROLS,
 };
 use crate::protocol::command::{CancelOrder, Command, PrefetchHint};
@@ -18,7 +18,7 @@ use crate::venue::grace_periods::GracePeriods;
 impl Engine {
     /// Starts an epoch under logic `version`, which clears all account and group assignments. Returns false, with no
     /// change, if the version is unknown or too old for the engine's state: users, tenants, user statuses, skipped ids,
-    /// calendars, retired instruments or reported trades.
+    /// calendars, retired instruments, reported trades or funds.
     pub fn set_logic_version(&mut self, version: u32) -> bool {
         let is_known = (LOGIC_VERSION_MIN..=LOGIC_VERSION).contains(&version);
         let supports_statuses = version >= USER_STATUS || self.statuses.is_empty() && !self.users.has_tenants();
@@ -27,6 +27,7 @@ impl Engine {
         let supports_state = supports_state && (version >= LIFE_CYCLES || self.life_cycles.is_empty());
         let supports_state =
             supports_state && (version >= self.logic_version.min(REPORTED_TRADES) || !self.busts.has_reported());
+        let supports_state = supports_state && (version >= FUNDS || !self.has_funds());
         let is_allowed = is_known && supports_state && (version >= OWNERSHIP || self.users.sessions().is_empty());
         if is_allowed {
             self.reset_ownership(version);
@@ -147,6 +148,9 @@ impl Engine {
             Command::ReportTrade(_) | Command::ReportExecution(_) if self.logic_version < REPORTED_TRADES => {
                 return self.reject(session, &Rejection::unknown(command.template()), events);
             }
+            Command::Funds(_) if self.logic_version < FUNDS => {
+                return self.reject(session, &Rejection::unknown(command.template()), events);
+            }
             other if self.logic_version < VENUE_CONTROLS => {
                 return self.reject(session, &Rejection::unknown(other.template()), events);
             }
@@ -234,6 +238,7 @@ impl Engine {
             Command::SetPosition(position) => self.set_position(session, position, events),
             Command::SetKillSwitch(switch) => self.set_kill_switch(session, switch, events),
             Command::SetUserStatus(set) => self.set_user_status(session, set, events),
+            Command::Funds(command) => self.apply_funds_command(session, command, events),
             // Drop copies are the sequencer's job.
             Command::DropCopy(_) => Err(RejectReason::UnknownCommand),
             _ => unreachable!("apply_any handles the commands of logic version 1"),

@@ -9,6 +9,7 @@ mod book;
 mod collections;
 mod engine;
 mod execute;
+pub mod funds;
 pub mod limits;
 mod live_orders;
 pub mod logic;

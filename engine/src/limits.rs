@@ -32,7 +32,7 @@ pub const PRICE_BITS: u32 = 42;
 /// Longest body of an event, SBE header included.
 pub const EVENT_BODY_BYTES_MAX: usize = 89;
 
-/// Longest body of a command, SBE header included.
+/// Longest body of a command other than a transfer between wallets, SBE header included.
 pub const COMMAND_BODY_BYTES_MAX: usize = 97;
 
 /// Maximum steps of long-running work per command or tick. It keeps a frame under 0.1 ms, so other commands are not
@@ -85,6 +85,46 @@ pub const POSITION_MAX_LOTS: i64 = 1_000_000_000_000_000;
 /// Upper bound of order and trade ids: unreachable in practice, and far from overflow.
 pub const ASSIGNED_ID_MAX: u64 = 1 << 62;
 
+/// Maximum number of assets. With an owner and an account, an asset fits a wallet's 64-bit key.
+pub const ASSETS_MAX: usize = 1 << 12;
+
+/// Maximum decimals of an asset: those of ether.
+pub const ASSET_DECIMALS_MAX: u8 = 18;
+
+/// Largest supply, hold or transfer of an asset, in its units. Multiplied by a rate, it fits an i128.
+pub const SUPPLY_MAX_UNITS: i128 = 100_000_000_000_000_000_000_000_000_000_000;
+
+/// The same limit in whole assets, so that amounts fit SQL's DECIMAL(38, 18). The lower of the two applies.
+pub const SUPPLY_MAX_WHOLE: i128 = 1_000_000_000_000_000_000;
+
+/// Maximum number of wallets. Each takes about 200 bytes, and none is ever deleted.
+pub const WALLETS_MAX: usize = 1 << 20;
+
+/// Highest fee or rebate, in millionths: 10%. A fill has 18 bits for each rate.
+pub const FEE_RATE_MAX: i32 = 100_000;
+
+/// Maximum entries of owners' fee rates. A command may name any owner, and each takes memory.
+pub const OWNER_RATES_MAX: usize = 1 << 16;
+
+/// Largest mantissa of a funded instrument's tick × lot, in quote units. A fill has 18 bits for it.
+pub const TICK_LOT_MANTISSA_MAX: i128 = 99_999;
+
+/// Largest exponent of that value. A fill has 5 bits for it.
+pub const TICK_LOT_EXPONENT_MAX: i32 = 31;
+
+/// Maximum sources of transfers. Their recent results take at most 9 MiB of a snapshot.
+pub const SOURCES_MAX: usize = 256;
+
+/// Number of a source's latest transfers whose results can be repeated. Each takes 16 bytes.
+pub const TRANSFERS_KEPT: usize = 1 << 12;
+
+/// Maximum pending withdrawals. Each takes 76 bytes of a snapshot and of a funds query.
+pub const WITHDRAWALS_MAX: usize = 1 << 16;
+
+const _: () = assert!(
+    SUPPLY_MAX_UNITS < i128::MAX / (WALLETS_MAX as i128 + 4),
+    "a total fits an i128 even if all other wallets have the largest deficit"
+);
 const _: () = assert!(PRICE_MAX_TICKS < 1 << PRICE_BITS, "a mirrored price fits in PRICE_BITS");
 const _: () = assert!(
     QUANTITY_MAX_LOTS <= i64::MAX / ORDERS_MAX as i64,

@@ -97,6 +97,9 @@ pub const MESSAGES: u32 = 8;
 /// Adds `ReportTrade` and `ReportExecution`.
 pub const REPORTED_TRADES: u32 = 8;
 
+/// Adds assets, wallets, funded instruments, fees and transfers.
+pub const FUNDS: u32 = 8;
+
 /// The schema version that introduced keys. From [`KEYS_ACROSS_SCHEMAS`] on, a keyed command is checksummed as if its
 /// header had this version. Senders put this version in the header if duplicates must also be detected under older
 /// logic versions.

@@ -13,6 +13,8 @@ pub mod event_body_row;
 pub mod event_row;
 pub mod event_sink;
 pub mod fees;
+pub mod funds;
+pub mod funds_body;
 pub mod hash;
 pub mod limit_order;
 pub mod message;

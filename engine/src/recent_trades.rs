@@ -49,7 +49,7 @@ impl Engine {
     }
 
     #[inline]
-    fn kept_trade(&self, trade_id: u64) -> Option<&Trade> {
+    pub(crate) fn kept_trade(&self, trade_id: u64) -> Option<&Trade> {
         (self.trades.count_after(trade_id)? < TRADES_KEPT as u64).then(|| self.busts.trade(trade_id))
     }
 

@@ -12,6 +12,8 @@ pub(crate) mod check;
 mod controls;
 mod end_of_day;
 mod expiry;
+mod funding;
+mod funds_check;
 mod instrument_rules;
 mod instruments;
 mod kill_switch;
@@ -30,6 +32,7 @@ mod tasks;
 mod tenants;
 mod time;
 mod trades;
+mod transfers;
 mod uncross;
 mod user_status;
 

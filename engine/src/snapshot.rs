@@ -9,10 +9,12 @@ mod calendars;
 mod error;
 mod fills;
 mod format;
+mod funds;
 mod instruments;
 mod orders;
 mod reader;
 mod risk;
+mod settlements;
 mod statuses;
 mod tasks;
 mod users;
@@ -43,6 +45,8 @@ const RISK: [u8; 4] = *b"RISK";
 const TASKS: [u8; 4] = *b"TASK";
 const FILLS: [u8; 4] = *b"FILL";
 const CALENDARS: [u8; 4] = *b"CALE";
+const FUNDS: [u8; 4] = *b"FUND";
+const SETTLEMENTS: [u8; 4] = *b"SETL";
 
 impl Engine {
     /// Serialises the state. [`Engine::load`] restores an engine that behaves identically.
@@ -64,6 +68,10 @@ impl Engine {
         writer.section(FILLS, |out| self.save_fills(out));
         if !self.calendars.is_empty() {
             writer.section(CALENDARS, |out| self.save_calendars(out));
+        }
+        if self.has_funds() {
+            writer.section(FUNDS, |out| self.save_funds(None, out));
+            writer.section(SETTLEMENTS, |out| self.save_settlements(out));
         }
         writer.finish()
     }
@@ -91,6 +99,10 @@ impl Engine {
         sections.read(FILLS, |reader| engine.load_fills(reader))?;
         if engine.logic_version >= crate::logic::CALENDARS && sections.is_next(CALENDARS) {
             sections.read(CALENDARS, |reader| engine.load_calendars(reader))?;
+        }
+        if engine.logic_version >= crate::logic::FUNDS && sections.is_next(FUNDS) {
+            let holds = sections.read(FUNDS, |reader| engine.load_funds(reader))?;
+            sections.read(SETTLEMENTS, |reader| engine.load_settlements(reader, holds))?;
         }
         sections.finish()?;
         Ok(engine)

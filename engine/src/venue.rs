@@ -3,6 +3,7 @@
 
 pub mod busts;
 pub mod calendars;
+pub mod funds;
 pub mod grace_periods;
 pub mod instrument_rules;
 pub mod life_cycles;

@@ -145,6 +145,11 @@ impl Replica {
         self.engine.preallocate(orders)
     }
 
+    /// Calls [`Engine::record_postings`]. The engine then has the postings of the last frame.
+    pub fn record_postings(&mut self) {
+        self.engine.record_postings();
+    }
+
     /// Calls [`Engine::set_hash_secret`].
     pub fn set_hash_secret(&mut self, secret: u64) {
         self.engine.set_hash_secret(secret);
@@ -234,8 +239,8 @@ impl Replica {
     }
 
     /// Returns the state hash. For every frame so far it covers seq, time, epoch, logic version, the outcome hash, the
-    /// state of the frame's session and its drop copy subscriptions, the event numbers assigned, and gateway state if
-    /// the frame changed any.
+    /// state of the frame's session and its drop copy subscriptions, the event numbers assigned, gateway state if
+    /// the frame changed any, and the balances once an asset exists.
     pub fn state_hash(&self) -> u64 {
         self.state_hash
     }
@@ -296,6 +301,7 @@ impl Replica {
             return Err(BlockError::Frame);
         }
         self.events.clear();
+        self.engine.clear_postings();
         self.engine.set_time(frame.time_ns);
         if self.keys.is_eviction_due(frame.time_ns) {
             self.keys.evict_due(frame.time_ns);
@@ -633,6 +639,9 @@ impl Replica {
         let copies = self.sessions.copies().digest(session);
         if copies != 0 {
             self.state_hash = hash::chain(self.state_hash, copies);
+        }
+        if let Some(balances) = self.engine.funds_digest() {
+            self.state_hash = hash::chain(self.state_hash, balances);
         }
     }
 }

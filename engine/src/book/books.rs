@@ -303,7 +303,9 @@ impl Books {
         if reporter.risk.is_active() {
             reporter.risk.on_removed(self.exposure(slot));
         }
-        reporter.cancelled(&self.orders[slot], self.instrument(slot), reason);
+        let ladder = self.ladder(slot);
+        reporter.release_hold(slot, ladder);
+        reporter.cancelled(&self.orders[slot], self.ladders.instrument(ladder), reason);
         self.remove(slot);
     }
 
@@ -317,24 +319,30 @@ impl Books {
             return false;
         };
         let order = self.orders[slot];
-        let instrument = self.ladders.instrument(self.ladders[order.level].ladder());
+        let ladder = self.ladders[order.level].ladder();
+        let instrument = self.ladders.instrument(ladder);
         if reporter.risk.is_active() {
             reporter.risk.on_removed(self.exposure(slot));
         }
         self.ladders.leave(&mut self.orders, slot, order.leaves);
         self.free(slot);
         reporter.cancelled(&order, instrument, CancelReason::Requested);
+        reporter.release_hold(slot, ladder);
         true
     }
 
-    /// Like [`Books::reduce`], but also updates the risk counters and emits `Reduced`.
+    /// Like [`Books::reduce`], but also updates the risk counters and the hold, and emits `Reduced`.
     #[inline]
     pub(crate) fn reduce_live(&mut self, slot: u32, quantity: i64, reason: CancelReason, reporter: &mut Reporter) {
         if reporter.risk.is_active() {
             reporter.risk.on_changed(self.exposure(slot), self.orders[slot].leaves - quantity);
         }
         self.reduce(slot, quantity);
-        reporter.reduced(&self.orders[slot], quantity, self.instrument(slot), reason);
+        let ladder = self.ladder(slot);
+        if reporter.funds.is_funded(book_of(ladder)) {
+            reporter.funds.on_changed(slot, ladder, self.orders[slot].leaves);
+        }
+        reporter.reduced(&self.orders[slot], quantity, self.ladders.instrument(ladder), reason);
     }
 
     /// Returns a live order as a taker without a price limit.
@@ -398,7 +406,7 @@ impl Books {
             let quantity = taker.leaves.min(maker.leaves);
             level.quantity -= quantity;
             let fill = taker.fill(maker, price, quantity, instrument);
-            reporter.filled(fill, book_of(maker_ladder));
+            reporter.filled(fill, slot, maker_ladder);
             if fill.maker.leaves > 0 {
                 return;
             }

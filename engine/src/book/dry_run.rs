@@ -1,4 +1,4 @@
-//! Simulated matching, for the checks that precede execution: fill-or-kill, minimum quantity, post-only and the maximum
+//! Simulated matching, for the checks that precede execution: fill-or-kill, minimum quantity, post-only and the
 //! value of a market order.
 
 use crate::book::books::Books;
@@ -39,6 +39,16 @@ impl Books {
             remaining_value >= 0
         });
         remaining_value < 0
+    }
+
+    /// Returns the value that the taker would execute for, in ticks × lots.
+    pub fn cost(&self, taker: &Taker, now_ns: i64) -> u128 {
+        let mut cost = 0;
+        self.dry_run(taker, taker.leaves, now_ns, |price, traded| {
+            cost += u128::from(price as u64) * u128::from(traded as u64);
+            true
+        });
+        cost
     }
 
     /// Returns true if level totals suffice: the taker has no self-trade prevention, and the opposite side has only

@@ -1,7 +1,7 @@
 //! The slow path of matching. It checks, in this order, for an expired maker, a self-trade and an iceberg.
 
 use crate::book::books::Books;
-use crate::book::ladder::{book_of, convert_price_key, opposite};
+use crate::book::ladder::{convert_price_key, opposite};
 use crate::book::reporter::Reporter;
 use crate::book::taker::Taker;
 use crate::protocol::event::CancelReason;
@@ -47,7 +47,7 @@ impl Books {
         let instrument = self.ladders.instrument(maker_ladder);
         let maker = &mut self.orders[slot];
         let fill = taker.fill(maker, price, quantity, instrument);
-        reporter.filled(fill, book_of(maker_ladder));
+        reporter.filled(fill, slot, maker_ladder);
         if maker.leaves == 0 {
             self.remove(slot);
         } else if shown == quantity {

@@ -3,6 +3,7 @@
 pub use crate::protocol::addressing::*;
 pub use crate::protocol::administration::*;
 pub use crate::protocol::calendars::*;
+pub use crate::protocol::funds::*;
 pub use crate::protocol::optional::Optional;
 use messages::{
     amend_instrument_codec, bust_trade_codec, cancel_order_codec, cancel_order_extended_codec, clear_schedule_codec,
@@ -71,6 +72,8 @@ pub enum Command {
     SetKillSwitch(SetKillSwitch),
     /// Disables, enables, kills or releases a user.
     SetUserStatus(SetUserStatus),
+    /// Defines an asset or a funded instrument, sets fees, or transfers funds.
+    Funds(FundsCommand),
 }
 
 const _: () = assert!(size_of::<Command>() <= 112, "a command is passed by value");
@@ -118,6 +121,7 @@ impl Command {
             Self::SchedulePhase(_) => schedule_phase_codec::SBE_TEMPLATE_ID,
             Self::ClearSchedule(_) => clear_schedule_codec::SBE_TEMPLATE_ID,
             Self::Calendar(command) => command.template(),
+            Self::Funds(command) => command.template(),
             Self::BustTrade(_) => bust_trade_codec::SBE_TEMPLATE_ID,
             Self::ReportTrade(_) => report_trade_codec::SBE_TEMPLATE_ID,
             Self::ReportExecution(_) => report_execution_codec::SBE_TEMPLATE_ID,
@@ -128,7 +132,7 @@ impl Command {
         }
     }
 
-    /// Returns true for an administrative command.
+    /// Returns true for an administrative or treasury command.
     pub fn is_administration(&self) -> bool {
         let admin_templates = define_instrument_codec::SBE_TEMPLATE_ID..=set_halt_codec::SBE_TEMPLATE_ID;
         admin_templates.contains(&self.template())
@@ -138,6 +142,7 @@ impl Command {
                     | Self::AmendInstrument(_)
                     | Self::DelistInstrument(_)
                     | Self::Calendar(_)
+                    | Self::Funds(_)
                     | Self::ReportTrade(_)
                     | Self::ReportExecution(_)
             )

@@ -20,7 +20,7 @@ pub struct Fields<'a> {
 }
 
 /// Returns `None` for an invalid boolean.
-fn flag(value: Boolean) -> Option<bool> {
+pub(super) fn flag(value: Boolean) -> Option<bool> {
     match value {
         Boolean::False => Some(false),
         Boolean::True => Some(true),

@@ -1,17 +1,18 @@
 //! Decodes commands. Lengths are checked here, because the generated decoders trust them; values are validated later.
 
-use crate::logic::{HALTS, ORDER_ADDRESSING, REPORTED_TRADES, VENUE_CONTROLS};
-use crate::protocol::command::{CalendarCommand, CancelOrder, Command};
+use crate::logic::{FUNDS, HALTS, ORDER_ADDRESSING, REPORTED_TRADES, VENUE_CONTROLS};
+use crate::protocol::command::{CalendarCommand, CancelOrder, Command, FundsCommand};
 use crate::protocol::command_fields::Fields;
 use crate::protocol::event::{RejectReason, Rejected};
 use crate::protocol::message::current;
 use messages::{
     ReadBuf, SBE_SCHEMA_ID, amend_instrument_codec, bust_trade_codec, cancel_order_codec, cancel_order_extended_codec,
-    clear_schedule_codec, configure_session_codec, define_instrument_codec, delist_instrument_codec, drop_copy_codec,
-    mass_cancel_codec, message_header_codec, new_order_codec, new_order_extended_codec, reduce_order_codec,
-    replace_order_codec, replace_order_extended_codec, report_execution_codec, report_trade_codec,
-    schedule_phase_codec, set_halt_codec, set_instrument_rules_codec, set_kill_switch_codec, set_limits_codec,
-    set_phase_codec, set_position_codec, set_user_status_codec,
+    clear_schedule_codec, configure_session_codec, define_asset_codec, define_instrument_codec,
+    delist_instrument_codec, drop_copy_codec, mass_cancel_codec, message_header_codec, new_order_codec,
+    new_order_extended_codec, reduce_order_codec, replace_order_codec, replace_order_extended_codec,
+    report_execution_codec, report_trade_codec, schedule_phase_codec, set_halt_codec, set_instrument_rules_codec,
+    set_kill_switch_codec, set_limits_codec, set_phase_codec, set_position_codec, set_user_status_codec,
+    transfer_codec,
 };
 
 /// Block length of `MassCancel` in schema versions 0 and 1, without an account.
@@ -96,6 +97,12 @@ pub fn decode(body: &[u8], logic_version: u32) -> Result<Command, Rejection> {
             Ok(amend) => Ok(Command::AmendInstrument(amend)),
             Err(_) => reject(template, RejectReason::Malformed),
         },
+        define_asset_codec::SBE_TEMPLATE_ID..=transfer_codec::SBE_TEMPLATE_ID => {
+            match FundsCommand::decode(template, &fields) {
+                Some(command) => Ok(Command::Funds(command)),
+                None => reject(template, RejectReason::Malformed),
+            }
+        }
         _ => Ok(decode_extended(template, &fields)),
     }
 }
@@ -158,6 +165,7 @@ fn block_min(template: u16, logic_version: u32) -> Option<u16> {
         report_execution_codec::SBE_TEMPLATE_ID if logic_version >= REPORTED_TRADES => {
             report_execution_codec::SBE_BLOCK_LENGTH
         }
+        define_asset_codec::SBE_TEMPLATE_ID.. if logic_version >= FUNDS => FundsCommand::block_length(template)?,
         _ => return CalendarCommand::block_length(template),
     })
 }

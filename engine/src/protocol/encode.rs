@@ -246,7 +246,7 @@ fn instrument_defined(e: &InstrumentDefined, buffer: &mut [u8]) -> usize {
     })
 }
 
-fn decimal<'a, P: messages::Writer<'a> + Default>(mut encoder: DecimalEncoder<P>, value: Decimal) -> P {
+pub(super) fn decimal<'a, P: messages::Writer<'a> + Default>(mut encoder: DecimalEncoder<P>, value: Decimal) -> P {
     encoder.mantissa(value.mantissa).exponent(value.exponent);
     encoder.parent().expect("a composite is inside a message")
 }

@@ -5,14 +5,31 @@ use crate::protocol::rows::EventRow;
 use std::fmt;
 
 /// Rates are in millionths of a trade's value.
-const RATE_SCALE: i64 = 1_000_000;
+pub(crate) const RATE_SCALE: u64 = 1_000_000;
 
-/// Returns the fee on `value` at `rate`, rounded toward zero. Their product must fit an `i128`.
-#[inline]
+/// Returns the fee on `value` at `rate`, rounded toward zero. The value must not be negative, and their product must
+/// fit an `i128`.
+#[inline(always)]
 pub fn fee(value: i128, rate: i32) -> i128 {
-    let product = value * i128::from(rate);
-    // A 128-bit division is a library call, while this one compiles to a multiplication.
-    i64::try_from(product).map_or_else(|_| product / i128::from(RATE_SCALE), |small| (small / RATE_SCALE).into())
+    debug_assert!(value >= 0 && value.checked_mul(rate.into()).is_some());
+    let units = millionth((value as u128).wrapping_mul(rate.unsigned_abs().into())) as i128;
+    if rate < 0 { -units } else { units }
+}
+
+/// Divides by [`RATE_SCALE`]. A 128-bit division is a library call, while 64-bit ones compile to multiplications.
+#[inline(always)]
+pub(crate) fn millionth(value: u128) -> u128 {
+    const DIGIT_BITS: u32 = RATE_SCALE.leading_zeros();
+    if let Ok(small) = u64::try_from(value) {
+        return (small / RATE_SCALE).into();
+    }
+    let (mut quotient, mut remainder) = (0, 0);
+    for shift in [2 * DIGIT_BITS, DIGIT_BITS, 0] {
+        let dividend = remainder << DIGIT_BITS | ((value >> shift) as u64 % (1 << DIGIT_BITS));
+        quotient |= u128::from(dividend / RATE_SCALE) << shift;
+        remainder = dividend % RATE_SCALE;
+    }
+    quotient
 }
 
 /// An exact amount of an asset. It is displayed in whole assets, without an exponent or trailing zeros.

@@ -59,6 +59,11 @@ pub fn chain(hash: u64, digest: u64) -> u64 {
     (hash ^ digest).rotate_left(29).wrapping_mul(MULTIPLIER)
 }
 
+/// Folds 16-byte blocks into the hash, each like an event of two words.
+pub(crate) fn chain_blocks(hash: u64, blocks: &[i128]) -> u64 {
+    blocks.iter().fold(hash, |hash, &block| chain(hash, fold_all([block as u64, (block >> 64) as u64])))
+}
+
 #[inline(always)]
 fn fold(a: u64, b: u64) -> u64 {
     let product = u128::from(a) * u128::from(b);

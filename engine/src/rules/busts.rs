@@ -1,16 +1,16 @@
-//! Trade busts. Voiding a recent trade leaves books, last prices and orders unchanged.
+//! Trade busts. Voiding a recent trade reverses its settlement, and leaves books, last prices and orders unchanged.
 
 use super::CommandResult;
 use crate::engine::Engine;
 use crate::protocol::command::BustTrade;
 use crate::protocol::event::{Event, RejectReason, TradeBusted};
-use crate::protocol::fees::FillFees;
 
 impl Engine {
     pub(crate) fn bust_trade(&mut self, bust: &BustTrade, events: &mut Vec<Event>) -> CommandResult {
-        let later_trades = self.trades.count_after(bust.trade_id).ok_or(RejectReason::UnknownTrade)?;
-        let trade = self.busts.bust(bust.trade_id, later_trades).ok_or(RejectReason::UnknownTrade)?;
+        let trade = *self.kept_trade(bust.trade_id).filter(|trade| !trade.busted).ok_or(RejectReason::UnknownTrade)?;
         let book = self.books.find(trade.instrument).expect("an instrument stays once it is defined");
+        let fees = self.funds.reverse(bust.trade_id, &trade, book)?;
+        self.busts.bust(bust.trade_id);
         if !trade.is_reported() {
             self.risk.on_bust(&trade, book, &self.users);
         }
@@ -22,7 +22,7 @@ impl Engine {
             quantity: trade.quantity,
             instrument: trade.instrument,
             first_side: trade.taker_side,
-            fees: FillFees::NONE,
+            fees,
         }));
         Ok(())
     }

@@ -103,6 +103,9 @@ impl Engine {
         if !priority_kept && self.violates_post_only(slot, &taker) {
             return Err(RejectReason::WouldTrade);
         }
+        if self.funds.is_funded(book) {
+            self.funds.admit_replace(slot, taker.ladder, replace.price, leaves)?;
+        }
         if is_renamed {
             self.books.rename(slot, replace.cl_ord_id);
         }
@@ -121,7 +124,7 @@ impl Engine {
         if is_untriggered {
             self.replace_untriggered(slot, replace.price, leaves, events);
         } else if priority_kept {
-            self.risk_on_changed(slot, leaves);
+            self.on_order_changed(slot, taker.ladder, leaves);
             self.books.reduce(slot, order.leaves - leaves);
         } else {
             self.rematch(slot, replace.price, taker, events);
@@ -150,7 +153,7 @@ impl Engine {
     /// Matches an order at its new price and queues the remainder there.
     #[inline]
     fn rematch(&mut self, slot: u32, price: i64, mut taker: Taker, events: &mut Vec<Event>) {
-        self.risk_on_removed(slot);
+        self.on_order_removed(slot, taker.ladder);
         self.books.leave_queue(slot);
         let initial_leaves = taker.leaves;
         if self.is_continuous(book_of(taker.ladder)) {
@@ -158,7 +161,7 @@ impl Engine {
         }
         let filled = initial_leaves - taker.leaves - taker.decremented;
         if self.books.requeue(slot, taker.ladder, price, filled, taker.leaves) {
-            self.risk_on_added(slot);
+            self.on_order_added(slot, &taker);
         }
     }
 }

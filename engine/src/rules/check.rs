@@ -165,7 +165,8 @@ pub fn instrument(terms: &Instrument) -> CheckResult {
     if is_valid { Ok(()) } else { Err(RejectReason::InvalidInstrument) }
 }
 
-fn is_valid_symbol(bytes: &[u8; 16]) -> bool {
+/// Returns true for 1 to 16 graphic characters, padded with zeros.
+pub fn is_valid_symbol(bytes: &[u8; 16]) -> bool {
     let length = bytes.iter().position(|&byte| byte == 0).unwrap_or(bytes.len());
     let (text, padding) = bytes.split_at(length);
     !text.is_empty() && text.iter().all(u8::is_ascii_graphic) && padding.iter().all(|&byte| byte == 0)

@@ -5,6 +5,7 @@ use super::CommandResult;
 use crate::book::books::Books;
 use crate::book::ladder::{book_of, side_of};
 use crate::book::special::SpecialOrderState;
+use crate::book::taker::Taker;
 use crate::engine::Engine;
 use crate::logic::VENUE_CONTROLS;
 use crate::protocol::command::{Attributes, NewOrder, OrdType, ReplaceOrder, Side, TimeInForce};
@@ -102,11 +103,14 @@ impl Engine {
         self.check_risk(entry)
     }
 
-    /// Updates the risk counters after the order in `slot` has become live.
+    /// Updates the risk counters and the holds after the taker has become live in `slot`.
     #[inline(always)]
-    pub(super) fn risk_on_added(&mut self, slot: u32) {
+    pub(super) fn on_order_added(&mut self, slot: u32, taker: &Taker) {
         if self.risk.is_active() {
             self.count_added(slot);
+        }
+        if self.funds.is_funded(book_of(taker.ladder)) {
+            self.funds.on_added(slot, taker.ladder, taker.leaves);
         }
     }
 
@@ -115,19 +119,25 @@ impl Engine {
         self.risk.on_added(self.books.exposure(slot));
     }
 
-    /// Updates the risk counters before the order in `slot` stops being live.
+    /// Updates the risk counters and the holds before the order in `slot` stops being live to become the taker.
     #[inline(always)]
-    pub(super) fn risk_on_removed(&mut self, slot: u32) {
+    pub(super) fn on_order_removed(&mut self, slot: u32, ladder: u32) {
         if self.risk.is_active() {
             self.risk.on_removed(self.books.exposure(slot));
         }
+        if self.funds.is_funded(book_of(ladder)) {
+            self.funds.make_taker(slot, ladder, 0);
+        }
     }
 
-    /// Updates the risk counters before the leaves of the order in `slot` change.
+    /// Updates the risk counters and the holds before the leaves of the order in `slot` change.
     #[inline(always)]
-    pub(super) fn risk_on_changed(&mut self, slot: u32, leaves: i64) {
+    pub(super) fn on_order_changed(&mut self, slot: u32, ladder: u32, leaves: i64) {
         if self.risk.is_active() {
             self.risk.on_changed(self.books.exposure(slot), leaves);
+        }
+        if self.funds.is_funded(book_of(ladder)) {
+            self.funds.on_changed(slot, ladder, leaves);
         }
     }
 }

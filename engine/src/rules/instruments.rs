@@ -19,22 +19,36 @@ impl Engine {
         terms: &Instrument,
         events: &mut Vec<Event>,
     ) -> CommandResult {
+        self.check_definition(terms)?;
+        self.open_book(session, terms, events);
+        Ok(())
+    }
+
+    /// Validates a definition, and returns the instrument's book if it already has one.
+    pub(super) fn check_definition(&self, terms: &Instrument) -> Result<Option<u32>, RejectReason> {
         check::instrument(terms)?;
-        let mut instrument = *terms;
-        if let Some(book) = self.books.find(terms.id) {
+        let existing = self.books.find(terms.id);
+        if let Some(book) = existing {
             self.check_listed(book)?;
-            instrument = *self.books.terms(book);
-            if instrument != *terms && !(self.logic_version >= EQUAL_TERMS && are_equivalent(&instrument, terms)) {
+            let instrument = self.books.terms(book);
+            if instrument != terms && !(self.logic_version >= EQUAL_TERMS && are_equivalent(instrument, terms)) {
                 return Err(RejectReason::InstrumentExists);
             }
         } else if self.logic_version >= UNIQUE_SYMBOLS && self.books.with_symbol(terms.symbol).next().is_some() {
             return Err(RejectReason::DuplicateSymbol);
-        } else {
-            self.books.open(instrument);
         }
-        let defined = InstrumentDefined { instrument, session };
+        Ok(existing)
+    }
+
+    /// Opens the book of a valid definition unless it exists, and emits the terms that it has.
+    pub(super) fn open_book(&mut self, session: u32, terms: &Instrument, events: &mut Vec<Event>) -> u32 {
+        let book = self.books.find(terms.id).unwrap_or_else(|| {
+            self.books.open(*terms);
+            self.books.count() as u32 - 1
+        });
+        let defined = InstrumentDefined { instrument: *self.books.terms(book), session };
         self.sink(events).emit(Event::InstrumentDefined(defined));
-        Ok(())
+        book
     }
 }
 

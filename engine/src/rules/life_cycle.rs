@@ -39,7 +39,7 @@ impl Engine {
         self.check_listed(book).map(|()| book)
     }
 
-    pub(super) fn check_listed(&self, book: u32) -> CommandResult {
+    pub(crate) fn check_listed(&self, book: u32) -> CommandResult {
         match self.life_cycles.status(book) {
             ListingStatus::Listed => Ok(()),
             ListingStatus::Delisted => Err(RejectReason::InstrumentDelisted),
@@ -86,8 +86,13 @@ impl Engine {
         if !check::are_rules_valid(&rules) {
             return Err(RejectReason::InvalidRules);
         }
+        let funded = self.funds.markets.get(book).map(|market| market.definition(terms));
+        let market = funded.map(|funded| self.funds.new_market(&funded)).transpose()?;
 
         self.books.open(terms);
+        if let Some(market) = market {
+            self.funds.markets.set(new_book, market);
+        }
         self.life_cycles.set_revisions(new_book, revisions);
         if rules != NO_RULES {
             self.instrument_rules.set(new_book, &SetInstrumentRules { instrument: terms.id, ..rules });
@@ -121,6 +126,7 @@ impl Engine {
         self.phases.set(book, PhaseState::RETIRED);
         self.schedule.clear(instrument);
         self.calendars.replace_instrument(instrument, successor);
+        self.funds.replace_instrument(instrument, successor);
         self.tasks.replace_instrument(instrument, successor);
         self.announce(session, book, events);
         if self.first_order(book).is_some() {
@@ -156,7 +162,7 @@ impl Engine {
     }
 
     /// Returns the slot of the next order to cancel: bids, then offers, buy stops and sell stops, each by priority.
-    fn first_order(&self, book: u32) -> Option<u32> {
+    pub(super) fn first_order(&self, book: u32) -> Option<u32> {
         let ladders = [Side::Buy, Side::Sell].map(|side| ladder_of(book, side));
         let level = ladders.into_iter().map(|ladder| self.books.ladders.best(ladder)).find(|level| *level != NONE);
         let first_stop = || ladders.into_iter().find_map(|ladder| self.books.specials.first_stop(ladder));

@@ -44,7 +44,7 @@ impl Engine {
             self.cancel_taker(&taker, CancelReason::Unfilled, events);
         } else {
             let slot = self.books.rest(&taker, hash, limit.price, order.quantity - taker.leaves);
-            self.risk_on_added(slot);
+            self.on_order_added(slot, &taker);
         }
         Ok(())
     }
@@ -116,6 +116,9 @@ impl Engine {
         {
             return check::reject(RejectReason::WouldTrade);
         }
+        if self.funds.is_funded(book) {
+            self.check_funds(session, user, book, order, attributes)?;
+        }
         self.last_order_id += 1;
         Ok(Admitted { order_id: self.last_order_id, user, hash, is_continuous })
     }
@@ -185,7 +188,7 @@ impl Engine {
         } else {
             self.books.rest(taker, hash, price, filled)
         };
-        self.risk_on_added(slot);
+        self.on_order_added(slot, taker);
     }
 
     #[inline]

@@ -22,14 +22,14 @@ impl Engine {
     ) {
         let special = SpecialOrderState::of(order, attributes, taker.ladder);
         let slot = self.books.add_stop(taker, special);
-        self.risk_on_added(slot);
+        self.on_order_added(slot, taker);
         self.trigger_if_reached(slot, events);
     }
 
     /// Replaces an untriggered stop. `price` is the new limit price of a stop-limit order, otherwise the new stop
     /// price.
     pub(super) fn replace_untriggered(&mut self, slot: u32, price: i64, leaves: i64, events: &mut Vec<Event>) {
-        self.risk_on_changed(slot, leaves);
+        self.on_order_changed(slot, self.books.ladder(slot), leaves);
         let order = &mut self.books.orders[slot];
         order.leaves = leaves;
         let (index, order_id) = (order.special(), order.order_id);
@@ -124,7 +124,11 @@ impl Engine {
             self.cancel_live(slot, reason, events);
             return false;
         }
-        self.risk_on_removed(slot);
+        if price.is_none() && self.lacks_funds(slot, &taker) {
+            self.cancel_live(slot, CancelReason::InsufficientFunds, events);
+            return false;
+        }
+        self.on_order_removed(slot, ladder);
         self.books.leave_queue(slot);
         let traded = self.trade(&mut taker, events);
         match price {
@@ -132,7 +136,7 @@ impl Engine {
                 self.books.specials[order.special()].become_limit();
                 let filled = order.leaves - taker.leaves - taker.decremented;
                 self.books.requeue(slot, ladder, price, filled, taker.leaves);
-                self.risk_on_added(slot);
+                self.on_order_added(slot, &taker);
             }
             _ => {
                 self.books.release(slot);

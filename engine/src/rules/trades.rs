@@ -14,8 +14,8 @@ impl Engine {
     /// Splits the engine into its books and a reporter.
     #[inline(always)]
     pub(super) fn books_and_reporter<'a>(&'a mut self, events: &'a mut Vec<Event>) -> (&'a mut Books, Reporter<'a>) {
-        let Self { books, trades, busts, risk, users, outcome_hash, .. } = self;
-        (books, Reporter { sink: EventSink { events, hash: outcome_hash }, trades, busts, risk, users })
+        let Self { books, trades, busts, risk, funds, users, outcome_hash, .. } = self;
+        (books, Reporter { sink: EventSink { events, hash: outcome_hash }, trades, busts, risk, funds, users })
     }
 
     /// Matches the taker up to its limit. Returns true if it traded.

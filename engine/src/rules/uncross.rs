@@ -95,7 +95,10 @@ impl Books {
             let mut taker = self.taker_for(buy, buys);
             let mut fill = taker.fill(&mut self.orders[sell], price, quantity, instrument);
             fill.auction = true;
-            reporter.filled(fill, book);
+            if reporter.funds.is_funded(book) {
+                reporter.funds.make_taker(buy, buys, taker.leaves);
+            }
+            reporter.filled(fill, sell, sells);
             let order = &mut self.orders[buy];
             order.leaves -= quantity;
             order.fill(quantity);

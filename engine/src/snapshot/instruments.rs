@@ -16,12 +16,7 @@ impl Engine {
         out.count(self.books.count());
         for book in self.books.in_order() {
             let terms = self.books.terms(book);
-            out.u32(terms.id);
-            out.bytes(&terms.symbol);
-            for size in [terms.tick_size, terms.lot_size] {
-                out.i64(size.mantissa);
-                out.u8(size.exponent as u8);
-            }
+            save_terms(terms, out);
             self.save_phase(book, out);
             out.i64(self.trades.last_price(book).unwrap_or(0));
             let rules = self.instrument_rules.of(book).unwrap_or(&NO_RULES);
@@ -60,9 +55,7 @@ impl Engine {
             let id = reader.u32()?;
             reader.check(id >= id_min, "instruments out of order")?;
             id_min = id + u32::from(id < u32::MAX);
-            let symbol = reader.name()?;
-            let (tick_size, lot_size) = (load_size(reader)?, load_size(reader)?);
-            let terms = Instrument { id, symbol, tick_size, lot_size };
+            let terms = load_terms(reader, id)?;
             reader.check(check::instrument(&terms).is_ok(), "invalid instrument definition")?;
             self.books.open(terms);
             let book = self.books.find(id).expect("the book was just opened");
@@ -144,6 +137,20 @@ impl Engine {
         }
         Ok(())
     }
+}
+
+pub(super) fn save_terms(terms: &Instrument, out: &mut Writer) {
+    out.u32(terms.id);
+    out.bytes(&terms.symbol);
+    for size in [terms.tick_size, terms.lot_size] {
+        out.i64(size.mantissa);
+        out.u8(size.exponent as u8);
+    }
+}
+
+/// Reads the terms that follow an instrument's id.
+pub(super) fn load_terms(reader: &mut Reader, id: u32) -> Result<Instrument, SnapshotError> {
+    Ok(Instrument { id, symbol: reader.name()?, tick_size: load_size(reader)?, lot_size: load_size(reader)? })
 }
 
 fn load_size(reader: &mut Reader) -> Result<Decimal, SnapshotError> {

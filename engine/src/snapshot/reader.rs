@@ -211,6 +211,21 @@ impl<'a> Reader<'a> {
         Ok(Some(raw).into())
     }
 
+    /// Reads a `u32` count and the entries, each of which begins with a key above the previous one.
+    pub(super) fn sorted_list<K: Copy + Ord>(
+        &mut self,
+        read_key: impl Fn(&mut Self) -> Result<K, SnapshotError>,
+        mut read_rest: impl FnMut(&mut Self, K) -> Result<(), SnapshotError>,
+    ) -> Result<(), SnapshotError> {
+        let mut previous = None;
+        for _ in 0..self.u32()? {
+            let key = read_key(self)?;
+            self.check(previous.replace(key) < Some(key), "entries out of order")?;
+            read_rest(self, key)?;
+        }
+        Ok(())
+    }
+
     /// Reads a presence flag and a `u32`, which must be 0 if absent.
     pub fn optional_u32(&mut self) -> Result<Option<u32>, SnapshotError> {
         let (is_present, value) = (self.flag()?, self.u32()?);

@@ -4,15 +4,13 @@ use super::{Reader, SnapshotError, Writer};
 use crate::engine::Engine;
 use crate::venue::statuses::UserStatus;
 use crate::venue::users::{OPERATOR, UserName, is_tenant_name, is_user_name};
-use std::collections::BTreeMap;
 
 impl Engine {
     pub(super) fn save_tenants(&self, out: &mut Writer) {
-        let names: BTreeMap<u32, &UserName> = self.users.by_name().map(|(name, user)| (user, name)).collect();
         for (name, tenant) in self.users.by_name() {
             if let Some(user) = self.users.parent(tenant) {
                 out.bytes(name);
-                out.bytes(names[&user]);
+                out.bytes(self.users.name(user));
             }
         }
     }

@@ -22,6 +22,24 @@ impl Writer {
         writer
     }
 
+    /// Appends a payload to `bytes`, without any header.
+    pub(super) fn append(bytes: &mut Vec<u8>, write: impl FnOnce(&mut Self)) {
+        let mut writer = Self { bytes: std::mem::take(bytes) };
+        write(&mut writer);
+        *bytes = writer.bytes;
+    }
+
+    /// Writes a `u32` count and the entries.
+    pub(super) fn list<T>(&mut self, entries: impl IntoIterator<Item = T>, mut write: impl FnMut(&mut Self, T)) {
+        let (start, mut count) = (self.bytes.len(), 0_u32);
+        self.u32(count);
+        for entry in entries {
+            write(self, entry);
+            count += 1;
+        }
+        self.bytes[start..start + 4].copy_from_slice(&count.to_le_bytes());
+    }
+
     /// Writes a section.
     pub fn section(&mut self, name: [u8; 4], write: impl FnOnce(&mut Self)) {
         let start = self.bytes.len();

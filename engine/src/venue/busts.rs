@@ -42,7 +42,7 @@ pub(crate) struct TradeSide {
 const _: () = assert!(size_of::<Trade>() == 72, "every trade is written here on the hot path");
 
 /// Prefetch distance in trades. By the time the ring wraps around, an entry has left the cache.
-const PREFETCH_DISTANCE: u64 = 8;
+pub(super) const PREFETCH_DISTANCE: u64 = 8;
 
 /// Either side of a reported trade.
 pub(crate) const NO_SIDE: TradeSide = TradeSide { order_id: 0, cl_ord_id: 0, session: 0, account: 0 };
@@ -132,17 +132,14 @@ impl Busts {
         }
     }
 
-    /// Marks a trade as busted and returns it, unless it is too old or already busted.
-    pub(crate) fn bust(&mut self, trade_id: u64, later_trades: u64) -> Option<Trade> {
-        let is_in_ring = later_trades < TRADES_KEPT as u64;
-        let trade = self.ring.get_mut(index_of(trade_id)).filter(|trade| is_in_ring && !trade.busted)?;
-        trade.busted = true;
-        Some(*trade)
+    /// Marks a trade that is still in the ring as busted.
+    pub(crate) fn bust(&mut self, trade_id: u64) {
+        self.ring[index_of(trade_id)].busted = true;
     }
 }
 
 #[inline]
-fn index_of(trade_id: u64) -> usize {
+pub(super) fn index_of(trade_id: u64) -> usize {
     trade_id.wrapping_sub(1) as usize % TRADES_KEPT
 }
 

@@ -30,6 +30,8 @@ pub(crate) fn is_tenant_name(name: &UserName) -> bool {
 #[derive(Debug)]
 pub(crate) struct Users {
     by_name: BTreeMap<UserName, u32>,
+    /// Names by number.
+    names: Vec<UserName>,
     /// Index in `owners` by session.
     sessions: Registry,
     /// Pairs of session and user.
@@ -47,6 +49,7 @@ impl Default for Users {
         let by_name = BTreeMap::from([(OPERATOR, OPERATOR_NUMBER)]);
         Self {
             by_name,
+            names: vec![OPERATOR],
             sessions: Registry::default(),
             owners: Vec::new(),
             accounts: AssignedRanges::default(),
@@ -75,8 +78,14 @@ impl Users {
 
     /// Returns the number of a user, assigning one if the name is new.
     pub fn intern(&mut self, name: UserName) -> u32 {
-        let next = self.count();
-        *self.by_name.entry(name).or_insert(next)
+        *self.by_name.entry(name).or_insert_with(|| {
+            self.names.push(name);
+            self.names.len() as u32 - 1
+        })
+    }
+
+    pub fn name(&self, user: u32) -> &UserName {
+        &self.names[user as usize]
     }
 
     /// Returns the owner of a session.

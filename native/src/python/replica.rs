@@ -147,6 +147,16 @@ impl ReplicaHandle {
         })
     }
 
+    fn write_funds(&self, py: Python<'_>, owner: Option<UserName>) -> PyResult<Vec<u8>> {
+        let mut body = Vec::new();
+        self.read(py, |replica| replica.engine().write_funds(owner.as_ref(), &mut body))?;
+        Ok(body)
+    }
+
+    fn owner_of(&self, py: Python<'_>, session: u32) -> PyResult<UserName> {
+        self.read(py, |replica| replica.engine().owner_of(session))
+    }
+
     fn is_disabled(&self, py: Python<'_>, user: UserName) -> PyResult<bool> {
         self.read(py, |replica| replica.engine().user_status(&user).is_disabled())
     }

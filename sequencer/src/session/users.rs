@@ -2,13 +2,14 @@
 
 use crate::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader};
 use engine::command::CalendarCommand;
-use engine::logic::{CALENDARS, HALTS, LIFE_CYCLES, ORDER_ADDRESSING, REPORTED_TRADES, USER_STATUS};
+use engine::logic::{CALENDARS, FUNDS, HALTS, LIFE_CYCLES, ORDER_ADDRESSING, REPORTED_TRADES, USER_STATUS};
 use messages::assigned_kind::AssignedKind;
 use messages::roles::Roles;
 use messages::{
-    ReadBuf, amend_instrument_codec, cancel_order_extended_codec, define_instrument_codec, delist_instrument_codec,
-    drop_copy_codec, new_order_codec, open_session_codec, replace_order_extended_codec, report_execution_codec,
-    report_trade_codec, set_halt_codec, set_kill_switch_codec, set_user_status_codec,
+    ReadBuf, amend_instrument_codec, cancel_order_extended_codec, define_asset_codec, define_instrument_codec,
+    delist_instrument_codec, deposit_codec, drop_copy_codec, new_order_codec, open_session_codec,
+    replace_order_extended_codec, report_execution_codec, report_trade_codec, set_fees_codec, set_halt_codec,
+    set_kill_switch_codec, set_user_status_codec, transfer_codec,
 };
 
 /// The operator holds the venue's own key, and may do anything with any session.
@@ -86,8 +87,8 @@ impl Default for User {
 }
 
 /// Returns true if these roles allow a command of this template. Order entry and session settings need the trade role,
-/// venue administration the administer role. Logoffs and queries need none, and the engine rejects templates unknown to
-/// this logic version. [`crate::replica::drop_copy`] checks drop copies itself.
+/// venue administration the administer role, and transfers the treasury role. Logoffs and queries need none, and the
+/// engine rejects templates unknown to this logic version. [`crate::replica::drop_copy`] checks drop copies itself.
 #[inline]
 pub fn is_allowed(roles: Roles, template: u16, logic_version: u32) -> bool {
     match template {
@@ -110,6 +111,12 @@ pub fn is_allowed(roles: Roles, template: u16, logic_version: u32) -> bool {
         }
         set_halt_codec::SBE_TEMPLATE_ID if logic_version >= HALTS => roles.get_administer(),
         set_user_status_codec::SBE_TEMPLATE_ID if logic_version >= USER_STATUS => roles.get_administer(),
+        define_asset_codec::SBE_TEMPLATE_ID..=set_fees_codec::SBE_TEMPLATE_ID if logic_version >= FUNDS => {
+            roles.get_administer()
+        }
+        deposit_codec::SBE_TEMPLATE_ID..=transfer_codec::SBE_TEMPLATE_ID if logic_version >= FUNDS => {
+            roles.get_treasury()
+        }
         _ if logic_version >= CALENDARS && CalendarCommand::has_template(template) => roles.get_administer(),
         _ => true,
     }

@@ -86,6 +86,16 @@ impl EngineHandle {
         self.call(py, |executor| executor.engine.snapshot())
     }
 
+    fn funds(&self, py: Python<'_>) -> PyResult<Vec<u8>> {
+        let mut body = Vec::new();
+        self.call(py, |executor| executor.engine.write_funds(None, &mut body))?;
+        Ok(body)
+    }
+
+    fn funds_digest(&self, py: Python<'_>) -> PyResult<Option<u64>> {
+        self.call(py, |executor| executor.engine.funds_digest())
+    }
+
     fn preallocate(&self, py: Python<'_>, orders: u32) -> PyResult<bool> {
         self.call(py, |executor| executor.engine.preallocate(orders).is_ok())
     }
