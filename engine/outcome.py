@@ -40,24 +40,25 @@ _KEYS = (
 )
 SEED = 0x243F6A8885A308D3
 """The hash before the first event."""
-_MULTIPLIER = 0x9E3779B97F4A7C15
+MULTIPLIER = 0x9E3779B97F4A7C15
 _NONE = 2**63
 """The word that stands for an absent value: the bits of `i64::MIN`."""
 
 
 def extend(outcome_hash: int, event: Event) -> int:
     """Return the hash after one more event."""
-    outcome_hash = _chain(outcome_hash, digest(words_of(event)))
+    outcome_hash = chain(outcome_hash, digest(words_of(event)))
     if isinstance(event, AcceptedExtended):
         # The event has eleven words but there are ten keys, so the last word is chained separately.
-        outcome_hash = _chain(outcome_hash, digest([_or_none(event.expire_time_ns), event.order_id]))
+        outcome_hash = chain(outcome_hash, digest([_or_none(event.expire_time_ns), event.order_id]))
     return outcome_hash
 
 
-def _chain(outcome_hash: int, digested: int) -> int:
+def chain(outcome_hash: int, digested: int) -> int:
+    """Return the hash after one more digest."""
     mixed = outcome_hash ^ digested
     rotated = (mixed << 29 | mixed >> 35) & _MASK
-    return rotated * _MULTIPLIER & _MASK
+    return rotated * MULTIPLIER & _MASK
 
 
 def digest(words: list[int]) -> int:

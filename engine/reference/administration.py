@@ -2,6 +2,7 @@
 
 from seriatim.engine.commands import BustTrade, Instrument, ReportTrade, SetInstrumentRules
 from seriatim.engine.events import Administered, BustedParty, Filled, InstrumentDefined, Party, TradeBusted
+from seriatim.engine.reference import wallets
 from seriatim.engine.reference.risk import update_positions
 from seriatim.engine.state.engine_state import Book, EngineState, Trade
 from seriatim.engine.state.enum_sets import is_member
@@ -19,15 +20,21 @@ from seriatim.schemas import Liquidity, OptionalSide, RejectReason, Side, TradeK
 
 def define(state: EngineState, session: int, terms: Instrument) -> None:
     """Define an instrument, or confirm an existing definition with the same terms."""
+    check_definition(state, terms)
+    book = state.books.setdefault(terms.id, Book(terms, SetInstrumentRules(instrument=terms.id)))
+    state.emit(InstrumentDefined(book.terms, session))
+
+
+def check_definition(state: EngineState, terms: Instrument) -> None:
+    """Reject terms that are invalid, or conflict with an existing instrument."""
     check(is_valid_instrument(terms), RejectReason.INVALID_INSTRUMENT)
-    if terms.id not in state.books and state.logic_version >= 7:
-        check(terms.symbol not in state.listed().values(), RejectReason.DUPLICATE_SYMBOL)
-    state.books.setdefault(terms.id, Book(terms, SetInstrumentRules(instrument=terms.id)))
+    if terms.id not in state.books:
+        check(state.logic_version < 7 or terms.symbol not in state.listed().values(), RejectReason.DUPLICATE_SYMBOL)
+        return
     book = state.listed_book(terms.id)
     sizes_equal = (book.terms.tick_size, book.terms.lot_size) == (terms.tick_size, terms.lot_size)
     sizes_match = sizes_of(book.terms) == sizes_of(terms) or (sizes_equal and state.logic_version >= 5)
     check(sizes_match and book.terms.symbol == terms.symbol, RejectReason.INSTRUMENT_EXISTS)
-    state.emit(InstrumentDefined(book.terms, session))
 
 
 def set_rules(state: EngineState, session: int, rules: SetInstrumentRules) -> None:
@@ -45,6 +52,8 @@ def skip_ids(state: EngineState, last: int) -> bool:
     count = -((state.last_trade_id - last) // TRADES_RETAINED) * TRADES_RETAINED
     state.skipped_trade_ids.append(range(state.last_trade_id + 1, state.last_trade_id + 1 + count))
     state.last_order_id, state.last_trade_id = last, state.last_trade_id + count
+    for source in state.funds.sources.values():
+        source.restored_after = source.last_number
     return True
 
 
@@ -67,16 +76,18 @@ def report(state: EngineState, session: int, command: ReportTrade) -> None:
 
 
 def bust(state: EngineState, command: BustTrade) -> None:
-    """Void a trade: reverse its effect on positions and change nothing else."""
+    """Void a trade: reverse its effect on positions and wallets, and change nothing else."""
     matches = [
         trade for trade in state.trades[-TRADES_RETAINED:] if trade.trade_id == command.trade_id and not trade.busted
     ]
     check(len(matches) == 1, RejectReason.UNKNOWN_TRADE)
     trade = matches[0]
+    wallets.reverse(state, trade)
     trade.busted = True
     own, contra = map(BustedParty, trade.order_ids, trade.cl_ord_ids, trade.sessions)
     if trade.kind == TradeKind.MATCHED:
         update_positions(state, trade, -trade.quantity)
     else:
         contra = None
-    state.emit(TradeBusted(trade.trade_id, own, contra, trade.price, trade.quantity, trade.instrument, trade.side))
+    terms = trade.price, trade.quantity, trade.instrument, trade.side
+    state.emit(TradeBusted(trade.trade_id, own, contra, *terms, *wallets.fees_of(state, trade)))

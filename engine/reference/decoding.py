@@ -2,6 +2,7 @@
 
 import struct
 from collections.abc import Callable
+from decimal import Decimal
 from typing import Any
 
 from seriatim.engine.calendar_commands import AssignCalendar, DraftCalendarOffset, DraftCalendarPhase, SetCalendar
@@ -13,6 +14,7 @@ from seriatim.engine.commands import (
     Command,
     ConfigureSession,
     DelistInstrument,
+    FundedInstrument,
     MassCancel,
     NewOrder,
     ReduceOrder,
@@ -28,6 +30,7 @@ from seriatim.engine.commands import (
     SetPosition,
     SetUserStatus,
 )
+from seriatim.engine.funds_commands import Asset, Deposit, SetFees, SettleWithdrawal, Transfer, Withdraw
 from seriatim.engine.reference.nulls import without_nulls
 from seriatim.engine.state.rejection import check
 from seriatim.engine.state.timetable import name_of
@@ -72,6 +75,15 @@ LAYOUTS_FROM_V7 = LAYOUTS_FROM_V4 | {
 }
 LAYOUTS_FROM_V7 |= {130: "<Ii", 131: "<IBIB", 132: "<16s48sI", 133: "<I16s"}
 LAYOUTS_FROM_V8 = LAYOUTS_FROM_V7 | {141: "<qqIBBb", 142: "<Qq"}
+LAYOUTS_FROM_V8 |= {
+    160: "<16sB",
+    161: "<I16sqbqb16s16siii",
+    162: "<Iii16sB",
+    163: "<16sQ16s16sIQqb",
+    164: "<16sQ16s16sIQqb",
+    165: "<16sQQB",
+    166: "<16sQ16s16s16sIIQqb",
+}
 
 
 def rules(instrument_id: int, *values: int) -> SetInstrumentRules:
@@ -121,6 +133,31 @@ def replace_extended(order_id: int, orig_cl_ord_id: int, cl_ord_id: int, *values
     return ReplaceOrder(cl_ord_id or None, orig_cl_ord_id, order_id=order_id, **dict(zip(names, values, strict=True)))
 
 
+def funded_instrument(*fields: Any) -> FundedInstrument:
+    """Build a `FundedInstrument` from its message fields."""
+    base, quote, *rates = fields[6:]
+    return FundedInstrument(instrument(*fields[:6]), name_of(base), name_of(quote), *(f"{rate}E-6" for rate in rates))
+
+
+def set_fees(instrument_id: int, maker: int, taker: int, owner: bytes, has_owner: int) -> SetFees:
+    """Build a `SetFees` from its message fields."""
+    maker_fee, taker_fee = (None if rate == -(2**31) else f"{rate}E-6" for rate in (maker, taker))
+    return SetFees(maker_fee, taker_fee, instrument_id, name_of(owner) if boolean(has_owner) else None)
+
+
+def transfer_arguments(source: bytes, number: int, *fields: Any) -> list[Any]:
+    """Convert the fields of a deposit, withdrawal or transfer to its command's arguments."""
+    *wallets, low, high, exponent = fields
+    names = [name_of(field) for field in wallets if isinstance(field, bytes)]
+    return [name_of(source), number, *names, Decimal(f"{high * 2**64 + low}E{exponent}"), *wallets[len(names) :]]
+
+
+def boolean(value: int) -> bool:
+    """Convert a flag of a funds command, or reject the command."""
+    check(value in (0, 1), RejectReason.MALFORMED)
+    return bool(value)
+
+
 BUILDERS: dict[int, Callable[..., Command]] = {
     NEW_ORDER: new_order,
     11: CancelOrder,
@@ -150,6 +187,13 @@ BUILDERS: dict[int, Callable[..., Command]] = {
     118: DelistInstrument,
     141: lambda price, lots, book, side, kind, offset: ReportTrade(book, price, lots, kind, side, offset),
     142: ReportExecution,
+    160: lambda name, decimals: Asset(name_of(name), decimals),
+    161: funded_instrument,
+    162: set_fees,
+    163: lambda *fields: Deposit(*transfer_arguments(*fields)),
+    164: lambda *fields: Withdraw(*transfer_arguments(*fields)),
+    165: lambda source, number, withdrawal, paid: SettleWithdrawal(name_of(source), number, withdrawal, boolean(paid)),
+    166: lambda *fields: Transfer(*transfer_arguments(*fields)),
 }
 """By template id: builds the command from the message's fields, in wire order."""
 

@@ -15,6 +15,7 @@ from seriatim.engine.commands import (
     Command,
     ConfigureSession,
     DelistInstrument,
+    FundedInstrument,
     Instrument,
     MassCancel,
     NewOrder,
@@ -36,6 +37,8 @@ from seriatim.engine.commands import (
 from seriatim.engine.engine import LEVELS_MAX, LOGIC_VERSION, ORDERS_MAX
 from seriatim.engine.errors import FieldOutOfRangeError
 from seriatim.engine.events import Event, Rejected
+from seriatim.engine.funds import Funds, read_funds
+from seriatim.engine.funds_commands import Asset, SetFees, TransferCommand
 from seriatim.engine.outcome import SEED, extend
 from seriatim.engine.queue import QueuePosition
 from seriatim.engine.reference import (
@@ -43,12 +46,14 @@ from seriatim.engine.reference import (
     auction,
     calendars,
     cancelling,
+    funding,
     life_cycle,
     ownership,
     phases,
     queries,
     risk,
     timers,
+    transfers,
     user_status,
 )
 from seriatim.engine.reference.addressing import resolve_order
@@ -56,7 +61,7 @@ from seriatim.engine.reference.decoding import EXTENDED, REPLACE_EXTENDED, decod
 from seriatim.engine.reference.nulls import without_nulls
 from seriatim.engine.reference.order_entry import new_order
 from seriatim.engine.reference.replacing import replace
-from seriatim.engine.reference.snapshot import load, save
+from seriatim.engine.reference.snapshot import funds, load, save
 from seriatim.engine.state.engine_state import EngineState
 from seriatim.engine.state.limits import FRAME_STEPS_MAX, TRADES_RETAINED
 from seriatim.engine.state.rejection import Rejection, check
@@ -82,12 +87,15 @@ class ReferenceEngine:
     def snapshot(self) -> bytes:
         return save(self._state, self.outcome_hash)
 
+    def funds(self) -> Funds:
+        return read_funds(funds.write(self._state))
+
     def follow_logic(self, version: int) -> None:
         state = self._state
         has_reported = any(trade.kind for trade in state.trades[-TRADES_RETAINED:])
         if (
             (version < 5 and state.users)
-            or (version < 8 and has_reported)
+            or (version < 8 and (has_reported or state.funds.is_used))
             or (
                 version < 7
                 and (
@@ -240,7 +248,7 @@ class ReferenceEngine:
         return self._state.events
 
 
-def _dispatch(state: EngineState, session: int, command: Command, template: int) -> None:  # noqa: C901, PLR0912  one arm for each command
+def _dispatch(state: EngineState, session: int, command: Command, template: int) -> None:  # noqa: C901, PLR0912, PLR0915  one arm for each command
     match command:
         case NewOrder():
             new_order(state, session, command, extended=template == EXTENDED)
@@ -286,6 +294,14 @@ def _dispatch(state: EngineState, session: int, command: Command, template: int)
             risk.set_kill_switch(state, session, command)
         case SetUserStatus():
             user_status.set_user_status(state, session, command)
+        case Asset():
+            funding.define_asset(state, session, command)
+        case FundedInstrument():
+            funding.define_funded(state, session, command)
+        case SetFees():
+            funding.set_fees(state, session, command)
+        case _ if isinstance(command, TransferCommand):
+            transfers.execute(state, session, command, template)
         case _:
             raise Rejection(RejectReason.UNKNOWN_COMMAND)
 

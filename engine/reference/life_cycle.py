@@ -7,6 +7,7 @@ from fractions import Fraction
 from seriatim.engine.commands import AmendInstrument, DelistInstrument, Instrument, SetInstrumentRules
 from seriatim.engine.events import Administered, InstrumentDefined, PhaseChanged
 from seriatim.engine.reference.cancelling import cancel
+from seriatim.engine.reference.funding import check_funding, pass_on_funding
 from seriatim.engine.reference.phases import InstrumentTask
 from seriatim.engine.reference.stops import trigger_priority
 from seriatim.engine.state.conversion import convert_maximum, ratios
@@ -55,6 +56,8 @@ def amend(state: EngineState, session: int, command: AmendInstrument) -> None:
     check(is_valid_amendment(*earlier, terms), RejectReason.INVALID_AMENDMENT)
     rules = _convert_rules(book, terms)
     check(is_valid_rules(rules), RejectReason.INVALID_RULES)
+    if command.instrument in state.funds.instruments:
+        check_funding(state, terms, state.funds.instruments[command.instrument])
     last = _nearest_price(book.last, ratios(book.terms, terms)[0])
     state.books[terms.id] = replace(book, terms=terms, rules=rules, last=last, earlier=earlier)
     state.emit(Administered(117, command.instrument, session))  # template id of AmendInstrument
@@ -65,6 +68,7 @@ def amend(state: EngineState, session: int, command: AmendInstrument) -> None:
 def _retire(state: EngineState, session: int, book: Book, successor: int | None) -> None:
     number = book.terms.id
     state.retired[number] = successor
+    pass_on_funding(state, number, successor)
     book.phase, book.under_halt, book.schedule = TradingPhase.CLOSED, None, []
     book.calendar = ""
     for task in state.tasks:

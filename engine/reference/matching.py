@@ -3,7 +3,7 @@
 from copy import copy
 
 from seriatim.engine.events import Filled, Party, Refreshed
-from seriatim.engine.reference import risk
+from seriatim.engine.reference import risk, wallets
 from seriatim.engine.reference.cancelling import cancel, cancel_expired, reduce_by
 from seriatim.engine.state.engine_state import EngineState, Trade
 from seriatim.engine.state.order import Order
@@ -101,7 +101,6 @@ def fill(state: EngineState, parties: tuple[Order, Order], price: int, quantity:
             state.remove(order)
     own, contra = (Party(order.order_id, order.cl_ord_id, order.leaves, order.session) for order in parties)
     state.last_trade_id = trade_id = state.last_trade_id + 1
-    state.emit(Filled(own, contra, price, quantity, taker.instrument, taker.side, liquidity, trade_id))
     executed = Trade(
         trade_id,
         taker.instrument,
@@ -113,6 +112,9 @@ def fill(state: EngineState, parties: tuple[Order, Order], price: int, quantity:
         sessions=(taker.session, maker.session),
         accounts=(taker.account, maker.account),
     )
+    wallets.settle(state, executed, parties, liquidity)
+    fees = wallets.fees_of(state, executed)
+    state.emit(Filled(own, contra, price, quantity, taker.instrument, taker.side, liquidity, trade_id, *fees))
     state.trades.append(executed)
     state.books[taker.instrument].last = price
     risk.update_positions(state, executed, quantity)

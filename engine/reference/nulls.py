@@ -17,6 +17,7 @@ from seriatim.engine.commands import (
     SetLimits,
     SetPhase,
 )
+from seriatim.engine.funds_commands import SetFees
 
 _INT64_FIELDS = "price", "stop_price", "display_quantity", "minimum_quantity", "expire_time_ns", "band_low", "band_high"
 _INT64_FIELDS += "collar", "reference_price", "order_quantity_max", "order_value_max", "position_max", "grace_ns"
@@ -36,6 +37,7 @@ NULLS: dict[type, dict[str, int]] = {
     ConfigureSession: INT64_NULLS,
     SetPhase: UINT32_NULLS,
     SetHalt: UINT32_NULLS,
+    SetFees: UINT32_NULLS,
 }
 """The null value of each field that has one, by command."""
 

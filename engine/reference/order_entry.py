@@ -5,9 +5,10 @@ from seriatim.engine.events import Accepted, AcceptedExtended
 from seriatim.engine.reference.matching import execute, would_take
 from seriatim.engine.reference.order_rules import check_phase, check_rules
 from seriatim.engine.reference.ownership import check_assignments, check_capacity
-from seriatim.engine.reference.risk_checks import check_risk
+from seriatim.engine.reference.risk_checks import check_risk, has_funds
 from seriatim.engine.reference.stops import StopCascadeTask, trigger_if_reached
 from seriatim.engine.reference.user_status import check_may_order
+from seriatim.engine.reference.wallets import open_wallets, wallets_of
 from seriatim.engine.state.engine_state import EngineState
 from seriatim.engine.state.enum_sets import (
     AUCTION_ONLY,
@@ -31,6 +32,7 @@ def new_order(state: EngineState, session: int, request: NewOrder, *, extended: 
     check_cl_ord_id(state, request.cl_ord_id)
     check((session, request.cl_ord_id) not in state.live, RejectReason.DUPLICATE_CL_ORD_ID)
     order = as_order(session, request)
+    order.owner = state.user(session)
     check_assignments(state, order)
     check_may_order(state, session)
     check_phase(state, order, new=True)
@@ -39,6 +41,9 @@ def new_order(state: EngineState, session: int, request: NewOrder, *, extended: 
     if order.needs_slot:
         check_capacity(state, state.user(session))
     check_passive(state, order)
+    check(has_funds(state, order), RejectReason.INSUFFICIENT_FUNDS)
+    if order.instrument in state.funds.instruments:
+        open_wallets(state, *wallets_of(state, order))
     state.last_order_id += 1
     order.order_id = state.last_order_id
     emit_accepted(state, order, extended=extended)

@@ -7,7 +7,7 @@ from seriatim.engine.events import Replaced
 from seriatim.engine.reference.addressing import NewTerms, new_terms
 from seriatim.engine.reference.order_entry import check_cl_ord_id, check_passive, match_or_rest
 from seriatim.engine.reference.order_rules import check_phase, check_rules
-from seriatim.engine.reference.risk_checks import check_risk
+from seriatim.engine.reference.risk_checks import check_risk, has_funds
 from seriatim.engine.reference.stops import trigger_if_reached
 from seriatim.engine.reference.user_status import check_may_order
 from seriatim.engine.state.engine_state import EngineState
@@ -35,6 +35,7 @@ def replace(state: EngineState, order: Order, request: ReplaceOrder, *, extended
     check_risk(state, proposed)
     if not priority_kept:
         check_passive(state, proposed)
+    check(has_funds(state, proposed, order), RejectReason.INSUFFICIENT_FUNDS)
     state.remove(order)
     stop_price_changed = proposed.stop_price != order.stop_price
     emit_replaced(state, proposed, new, priority_kept=priority_kept)

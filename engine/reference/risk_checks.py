@@ -1,11 +1,13 @@
-"""Checks a new or amended order against the risk limits of its session and account."""
+"""Checks a new or amended order against the risk limits of its session and account, and against its funds."""
 
+from seriatim.engine.reference import wallets
 from seriatim.engine.reference.order_rules import check_maxima, cost
 from seriatim.engine.state.conversion import convert_maximum, ratios
 from seriatim.engine.state.engine_state import Book, EngineState, RiskCounters, RiskEntry
 from seriatim.engine.state.limits import VALUE_MAX
 from seriatim.engine.state.order import Order
 from seriatim.engine.state.rejection import check
+from seriatim.engine.state.validation import is_trader_name
 from seriatim.schemas import RejectReason, RiskScope, Side
 
 
@@ -25,6 +27,24 @@ def exceeds_value_limit(state: EngineState, taker: Order) -> bool:
     maxima = [state.books[taker.instrument].rules.order_value_max]
     maxima += [_maxima(state.books[taker.instrument], state.risks[key])[1] for key in keys if key in state.risks]
     return state.logic_version >= 5 and any(maximum is not None and cost(state, taker) > maximum for maximum in maxima)
+
+
+def has_funds(state: EngineState, order: Order, replaced: Order | None = None) -> bool:
+    """Return True if the order needs no funds, or its wallet has what it needs beyond the hold of `replaced`."""
+    if order.instrument not in state.funds.instruments:
+        return True
+    paying, receiving = wallets.wallets_of(state, order)
+    if order.side == Side.BUY and order.price is None and not order.waiting:
+        amount = wallets.with_highest_fee(state, order.instrument, cost(state, order))
+    else:
+        amount = wallets.hold(state, order)
+    need = amount - (wallets.hold(state, replaced) if replaced else 0)
+    return (
+        is_trader_name(order.owner)
+        and (paying in state.funds.totals or receiving in state.funds.totals)
+        and amount <= state.funds.maximum(paying.asset)
+        and (need <= 0 or need <= wallets.available(state, paying))
+    )
 
 
 def _check(state: EngineState, risk: RiskEntry | None, user: str, owned: list[Order], proposed: Order) -> None:

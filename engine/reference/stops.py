@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from seriatim.engine.events import Triggered
 from seriatim.engine.reference.cancelling import cancel, cancel_expired
 from seriatim.engine.reference.matching import collar, execute, within
-from seriatim.engine.reference.risk_checks import exceeds_value_limit
+from seriatim.engine.reference.risk_checks import exceeds_value_limit, has_funds
 from seriatim.engine.state.engine_state import EngineState
 from seriatim.engine.state.order import Order
 from seriatim.engine.state.task import Task, start_task
@@ -39,6 +39,9 @@ def trigger(state: EngineState, order: Order) -> bool:
         return False
     if order.price is None and exceeds_value_limit(state, order):
         cancel(state, order, CancelReason.VALUE_ABOVE_MAXIMUM)
+        return False
+    if order.price is None and order.side == Side.BUY and not has_funds(state, order):
+        cancel(state, order, CancelReason.INSUFFICIENT_FUNDS)
         return False
     return execute(state, order)
 

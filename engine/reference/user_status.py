@@ -13,8 +13,8 @@ from seriatim.engine.state.validation import OPERATOR, is_user_name
 from seriatim.schemas import RejectReason, RiskScope, UserAction
 
 SET_USER_STATUS = 112
-ADMINISTRATION = {*range(60, 70), 117, 118, *range(130, 134), 141, 142, SET_USER_STATUS}
-"""Template ids of the operator commands."""
+ADMINISTRATION = {*range(60, 70), 117, 118, *range(130, 134), 141, 142, *range(160, 167), SET_USER_STATUS}
+"""Template ids of the operator and treasury commands."""
 CHANGES: dict[int, dict[str, bool]] = {
     UserAction.DISABLE: {"disabled": True},
     UserAction.ENABLE: {"disabled": False, "removed": False, "killed": False},

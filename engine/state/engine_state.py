@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 
 from seriatim.engine.commands import Instrument, SetInstrumentRules, SetLimits
 from seriatim.engine.events import Event
+from seriatim.engine.state.funds import FundsState, Settlement
 from seriatim.engine.state.limits import TIME_MAX
 from seriatim.engine.state.order import Order
 from seriatim.engine.state.rejection import check
@@ -65,6 +66,7 @@ class Trade:
     busted: bool = False
     kind: TradeKind = TradeKind.MATCHED
     price_offset: int = 0
+    settlement: Settlement | None = None
 
 
 @dataclass
@@ -191,6 +193,7 @@ class EngineState:
     started: list[Task] = field(default_factory=list)
     """The list that receives the tasks started by the current frame."""
     events: list[Event] = field(default_factory=list)
+    funds: FundsState = field(default_factory=FundsState)
 
     def book(self, instrument: int | None) -> Book:
         """Return an instrument's book, or reject the command if it is not defined."""

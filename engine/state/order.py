@@ -36,6 +36,8 @@ class Order:
     """Displayed quantity of a resting iceberg."""
     arrival: int = 0
     """Time priority: assigned when the order joins its queue or, for an untriggered stop, when it is accepted."""
+    owner: str = ""
+    """The session's user or tenant when the order was entered, whose wallets it keeps."""
 
     @property
     def shown(self) -> int:

@@ -27,7 +27,7 @@ CANCEL_ON_KNOWN = int(CancelOn.DISCONNECT | CancelOn.LOGOFF)
 
 def instrument(number: int, symbol: bytes, *sizes: int) -> Instrument:
     """Build an instrument from its message fields. A zero byte inside the symbol is kept, so validation fails."""
-    tick, lot = (Decimal(mantissa).scaleb(exponent) for mantissa, exponent in (sizes[:2], sizes[2:]))
+    tick, lot = (Decimal(f"{mantissa}E{exponent}") for mantissa, exponent in (sizes[:2], sizes[2:]))
     return Instrument(number, symbol.rstrip(b"\0").decode("latin-1"), tick, lot)
 
 
@@ -104,3 +104,8 @@ def phase_during_halt(phase: TradingPhase) -> TradingPhase:
 def is_user_name(name: str) -> bool:
     """Return True for a non-empty name of graphic ASCII characters."""
     return name != OPERATOR and all("!" <= letter <= "~" for letter in name)
+
+
+def is_trader_name(name: str) -> bool:
+    """Return True for the name of the operator, a user or a tenant."""
+    return name == OPERATOR or is_user_name(name.removeprefix("t "))

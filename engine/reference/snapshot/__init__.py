@@ -8,7 +8,7 @@ of order, duplicated or redundant.
 from collections.abc import Callable
 
 from seriatim.engine.errors import SnapshotError
-from seriatim.engine.reference.snapshot import orders, tasks, trades
+from seriatim.engine.reference.snapshot import funds, orders, tasks, trades
 from seriatim.engine.state.engine_state import EngineState
 from seriatim.engine.state.snapshot import (
     FORMAT_VERSIONS,
@@ -59,6 +59,8 @@ def save(state: EngineState, outcome_hash: int) -> bytes:
         sections += _section(name, write(state))
     if state.calendars or state.calendar_draft:
         sections += _section(b"CALE", calendars.write(state))
+    if state.funds.is_used:
+        sections += _section(b"FUND", funds.write(state)) + _section(b"SETL", funds.write_records(state))
     return pack(HEADER, MAGIC, format_of(state.logic_version), 0, size_of(HEADER) + len(sections)) + sections
 
 
@@ -80,8 +82,11 @@ def load(snapshot: bytes) -> tuple[EngineState, int]:
         section = reader.section(name)
         read(section, state)
         section.finish()
-    if state.logic_version >= 7 and reader.has_remaining:
+    if state.logic_version >= 7 and reader.has_remaining and not reader.is_at(b"FUND"):
         calendars.read(reader.section(b"CALE"), state)
+    if state.logic_version >= 8 and reader.has_remaining:
+        funds.read(reader.section(b"FUND"), state)
+        funds.read_records(reader.section(b"SETL"), state)
     reader.finish()
     _check_canonical(snapshot, save(state, outcome_hash))
     return state, outcome_hash

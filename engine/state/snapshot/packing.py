@@ -79,6 +79,10 @@ class SectionReader:
         """True if bytes remain."""
         return self._offset < self._end
 
+    def is_at(self, name: bytes) -> bool:
+        """Return True if the next section has this name."""
+        return self._data[self._offset : self._offset + len(name)] == name
+
     def take(self, layout: str) -> tuple[Any, ...]:
         """Read the next fields."""
         self._field_offset = self._offset
