@@ -43,6 +43,7 @@ nav:
       - concepts/failover.md
       - concepts/guarantees.md
       - concepts/matching.md
+      - concepts/funds.md
       - concepts/glossary.md
   - Guides:
       - guides/python-client.md
