@@ -65,7 +65,7 @@ class Funds:
     retired: frozenset[int] = frozenset()
     """The ids of the funded instruments that were amended or delisted."""
     tenants: Mapping[str, tuple[str, str]] = field(default_factory=dict, hash=False)
-    """The user and label of each tenant, by owner. An engine alone does not know them."""
+    """The user and label of each tenant, by owner, unless from an engine. A recorder adds users, with no label."""
 
 
 def tenant_owner(label: str, user: str = "") -> str:

@@ -61,6 +61,10 @@ def native_name(user: str) -> bytes:
     return user.encode("ascii").ljust(USER_NAME_BYTES, b"\0")
 
 
+def _text(padded: bytes) -> str:
+    return padded.rstrip(b"\0").decode()
+
+
 @dataclass(frozen=True, slots=True)
 class Skip:
     """A command that is rejected instead of executed: its seq, and the CRC-32C of its frame without the stamp."""
@@ -140,9 +144,13 @@ class Replica(Closeable):
         """The funds of one or all owners, as the payload of a snapshot's FUND section."""
         return self._native.write_funds(None if owner is None else native_name(owner))
 
-    def owner_of(self, session: int) -> str:
-        """The owner of a session's wallets: its tenant, or else its user."""
-        return self._native.owner_of(session).rstrip(b"\0").decode("ascii")
+    def owner_of(self, session: int) -> str | None:
+        """The user or tenant whose wallets a session trades with; None if it does not exist."""
+        return None if (owner := self._native.owner_of(session)) is None else _text(owner)
+
+    def owners(self) -> dict[str, tuple[str, str]]:
+        """The user and label of each owner of a session. A user's label is empty."""
+        return {_text(owner): (_text(user), _text(label)) for owner, (user, label) in self._native.owners().items()}
 
     def is_disabled(self, user: str) -> bool:
         """True if the user is disabled, or was removed from the list of users."""

@@ -2,12 +2,12 @@
 
 import math
 from collections.abc import Callable
+from functools import partial
 
-from seriatim.engine import EVENT
-from seriatim.journal.format.block import crc32c
 from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.event_log.checkpoints import StoredCheckpoint, session_checkpoint
 from seriatim.recorder.replay.context import RecorderContext
+from seriatim.recorder.replay.response import chunk_bytes
 from seriatim.recorder.replay.session_source import SessionResponse
 from seriatim.schemas import CheckpointRequest, SessionCheckpoint
 
@@ -30,18 +30,8 @@ class CheckpointSource(SessionResponse):
         if self._is_sent:
             return []
         checkpoint, self._is_sent = self._find(), True
-        data, chunk_bytes = checkpoint.data, rows_max * EVENT.itemsize
-        messages = []
-        for start in range(0, max(len(data), 1), chunk_bytes):
-            chunk = data[start : start + chunk_bytes]
-            header = SessionCheckpoint(
-                last_event=checkpoint.last_event,
-                bytes_left=len(data) - start - len(chunk),
-                session=self._session,
-                crc=crc32c(0, chunk),
-            )
-            messages.append(header.encode() + chunk)
-        return messages
+        header = partial(SessionCheckpoint, last_event=checkpoint.last_event, session=self._session)
+        return chunk_bytes(checkpoint.data, rows_max, header)
 
     def _find(self) -> StoredCheckpoint:
         if (newest := self._from_ledger(self._event)) is not None:

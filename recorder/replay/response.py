@@ -5,6 +5,7 @@ from collections.abc import Callable
 
 import numpy as np
 
+from seriatim.engine import EVENT
 from seriatim.journal.format.block import crc32c
 from seriatim.schemas import Message
 
@@ -44,3 +45,12 @@ def chunk_messages(rows: np.ndarray, rows_max: int, header: Callable[..., Messag
             header(rows=count, rows_left=rows_left, row_bytes=rows.itemsize, crc=crc32c(0, data)).encode() + data
         )
     return pieces
+
+
+def chunk_bytes(data: bytes, rows_max: int, header: Callable[..., Message]) -> list[bytes]:
+    """Like `chunk_messages`, for bytes. A chunk is at most as long as `rows_max` events."""
+    messages, length = [], rows_max * EVENT.itemsize
+    for start in range(0, max(len(data), 1), length):
+        chunk = data[start : start + length]
+        messages.append(header(bytes_left=len(data) - start - len(chunk), crc=crc32c(0, chunk)).encode() + chunk)
+    return messages

@@ -11,7 +11,8 @@ executed, and ends all sessions once the first user appears.
 A client may send a query instead of a `FollowRequest`. `EventsRequest`, `OrdersRequest` and `CheckpointRequest` return
 a session's events, live orders or checkpoint to anyone who may log on to it. `InstrumentsRequest` returns the
 instruments to any user, and `NamedSessionsRequest` the user's own named sessions. `FixSessionsRequest` returns
-the FIX sessions that the user may log on to. A disabled user is refused.
+the FIX sessions that the user may log on to, and `FundsRequest` the funds that it may see. A disabled user is
+refused.
 """
 
 import contextlib
@@ -40,11 +41,12 @@ from seriatim.recorder.follow.bus_request import BusRequest
 from seriatim.recorder.replay.bus_source import Subscriber
 from seriatim.recorder.replay.checkpoint_source import CheckpointSource
 from seriatim.recorder.replay.context import RecorderContext
+from seriatim.recorder.replay.funds_source import FundsSource
 from seriatim.recorder.replay.orders_source import OrdersSource
 from seriatim.recorder.replay.response import Response
 from seriatim.recorder.replay.session import ReplaySession
 from seriatim.recorder.replay.session_source import SessionSource
-from seriatim.recorder.replay.table_source import TableSource
+from seriatim.recorder.replay.table_source import ReadBarrier, TableSource
 from seriatim.schemas import (
     Challenge,
     CheckpointRequest,
@@ -54,6 +56,7 @@ from seriatim.schemas import (
     FixSessionsRequest,
     FollowEnd,
     FollowRequest,
+    FundsRequest,
     Instruments,
     InstrumentsRequest,
     NamedSessions,
@@ -77,7 +80,13 @@ NO_SPACE = (
     "give the directory more memory (in a container: --shm-size)"
 )
 Query = (
-    EventsRequest | OrdersRequest | InstrumentsRequest | NamedSessionsRequest | CheckpointRequest | FixSessionsRequest
+    EventsRequest
+    | OrdersRequest
+    | InstrumentsRequest
+    | NamedSessionsRequest
+    | CheckpointRequest
+    | FixSessionsRequest
+    | FundsRequest
 )
 RESPONSES_MAX_S = 0.25
 """Maximum time per duty cycle for query responses. Up to this limit, their budget equals the time that the rest of the
@@ -133,8 +142,9 @@ class ReplayService(Closeable):
         """Accept the keys in `config`, and end the sessions that have lost their key or the role `observe`."""
         self._config = config
         self._roles_by_key: dict[str, dict[bytes, Roles]] = {}
+        self._roles: dict[str, Roles] = {}
         for name, key, roles in accepted_keys(config.users, config.key, config.retiring_key):
-            self._roles_by_key.setdefault(name, {})[key] = roles
+            self._roles_by_key.setdefault(name, {})[key] = self._roles[name] = roles
         for follower in self._followers.values():
             if follower.key is None or not follower.is_following or follower.is_ending:
                 continue  # each further request is authenticated
@@ -283,19 +293,25 @@ class ReplayService(Closeable):
 
     def _response(self, request: Query, seq: int, trailer: bytes) -> Response:
         replica = self._replica
-        table = partial(TableSource, self._config.journal, replica, may_be_stale=self._may_be_stale, seq=seq)
+        barrier = ReadBarrier(self._config.journal, replica, self._may_be_stale, seq)
+        if isinstance(request, FundsRequest):
+            return FundsSource(replica, barrier, request, self._roles)
+        table = partial(TableSource, replica, barrier)
         if isinstance(request, InstrumentsRequest):
             return table(replica.linked_listings if trailer == LINKS_TRAILER else replica.listings, Instruments)
         name = request.user or ""
         if isinstance(request, NamedSessionsRequest):
             return table(partial(replica.named_sessions, name), NamedSessions)
-        is_gateway = self._is_gateway(name)
         if isinstance(request, FixSessionsRequest):
             sessions = replica.gateway_sessions if trailer.startswith(GATEWAYS_TRAILER) else replica.fix_sessions
-            read = partial(sessions, name, is_gateway=is_gateway)
+            read = partial(sessions, name, is_gateway=self._is_gateway(name))
             has_rows = (lambda rows: trailer == watch_trailer(rows)) if len(trailer) > len(GATEWAYS_TRAILER) else None
             return table(read, NamedSessions, has_rows=has_rows)
-        is_allowed = partial(self._replica.may_log_on, name, request.session, is_gateway=is_gateway)
+        return self._session_response(request, seq)
+
+    def _session_response(self, request: OrdersRequest | CheckpointRequest | EventsRequest, seq: int) -> Response:
+        name = request.user or ""
+        is_allowed = partial(self._replica.may_log_on, name, request.session, is_gateway=self._is_gateway(name))
         if isinstance(request, OrdersRequest):
             return OrdersSource(self._context, request, is_allowed, seq)
         if isinstance(request, CheckpointRequest):

@@ -17,31 +17,44 @@ STALE_DELAY_S = RECORDER_LAG_S + 1.0
 """Delay before a watch gets a possibly outdated table, so that a client with other recorders fails over first."""
 
 
+class ReadBarrier:
+    """Delays a response until the replica has executed `seq`. If that is 0, it waits for all that the journal holds
+    once it can no longer be stale.
+    """
+
+    def __init__(self, journal: Path, replica: Replica, may_be_stale: Callable[[], bool], seq: int) -> None:
+        self._journal, self._replica, self._may_be_stale = journal, replica, may_be_stale
+        self._end_seq = seq or None
+
+    def is_passed(self, *, accepts_stale: bool = False) -> bool:
+        """True if the replica may be read."""
+        if self._end_seq is None:
+            if not accepts_stale and self._may_be_stale():
+                return False
+            self._end_seq = journal_end(self._journal)
+        return self._replica.state.seq >= self._end_seq
+
+
 class TableSource(Response):
-    """The rows that `read` returns, in chunks that each have a `header`. Waits until the replica has executed `seq`.
-    If that is 0, it waits for all that the journal holds once it can no longer be stale.
+    """The rows that `read` returns after the `barrier`, in chunks that each have a `header`.
 
     A watch passes `has_rows`. If that is true, it also waits for the next command, but at most `RECORDER_HOLD_S`.
     """
 
     def __init__(
         self,
-        journal: Path,
         replica: Replica,
+        barrier: ReadBarrier,
         read: Callable[[], np.ndarray],
         header: type[Message],
-        may_be_stale: Callable[[], bool],
         *,
-        seq: int,
         has_rows: Callable[[np.ndarray], bool] | None = None,
     ) -> None:
         self._has_rows, self._held_until = has_rows, time.monotonic() + RECORDER_HOLD_S
         self._held_seq: int | None = None
-        self._may_be_stale = may_be_stale
         self._stale_response_at = math.inf if has_rows is None else time.monotonic() + STALE_DELAY_S
-        self._journal, self._replica = journal, replica
+        self._replica, self._barrier = replica, barrier
         self._read, self._header = read, header
-        self._end_seq = seq or None
         self._is_sent = False
 
     @property
@@ -50,13 +63,9 @@ class TableSource(Response):
 
     def messages(self, rows_max: int, last_index: int | None = None) -> list[bytes]:
         del last_index  # the table reflects only executed commands
-        if self._end_seq is None:
-            if time.monotonic() < self._stale_response_at and self._may_be_stale():
-                return []
-            self._end_seq = journal_end(self._journal)
-        if self._is_sent or (seq := self._replica.state.seq) < self._end_seq:
+        if self._is_sent or not self._barrier.is_passed(accepts_stale=time.monotonic() >= self._stale_response_at):
             return []
-        if seq == self._held_seq and time.monotonic() < self._held_until:
+        if (seq := self._replica.state.seq) == self._held_seq and time.monotonic() < self._held_until:
             return []
         rows = self._read()
         if self._held_seq is None and self._has_rows is not None and self._has_rows(rows):

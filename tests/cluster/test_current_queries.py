@@ -11,13 +11,14 @@ import pytest
 from seriatim._transport import recorder_query, state_query
 from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim.client import Client, administer, fetch_instruments
+from seriatim.client._funds import query_funds
 from seriatim.client._instruments import query_instruments
 from seriatim.client._named_sessions import named_sessions
 from seriatim.client._session import LastEvent
 from seriatim.client._session_orders import live_orders
 from seriatim.cluster.clients import client_config
 from seriatim.config import ClientConfig
-from seriatim.engine import RejectReason
+from seriatim.engine import Asset, Deposit, RejectReason
 from seriatim.errors import FollowRefused, NoAnswer
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.journal.storage.sync_marker import is_in_sync
@@ -67,7 +68,8 @@ def venue(running: Venue) -> Venue:
 
 
 @pytest.mark.parametrize(
-    ("subject", "is_older"), [("instruments", False), ("sessions", False), ("orders", False), ("instruments", True)]
+    ("subject", "is_older"),
+    [("instruments", False), ("sessions", False), ("orders", False), ("funds", False), ("instruments", True)],
 )
 def test_a_query_leaves_a_recorder_whose_members_disk_has_just_hung(
     venue: Venue, monkeypatch: pytest.MonkeyPatch, subject: str, is_older: bool
@@ -85,6 +87,11 @@ def test_a_query_leaves_a_recorder_whose_members_disk_has_just_hung(
             if subject == "instruments":
                 administer(client, instrument(added := next(IDS)))
                 assert added in fetch_instruments(config)
+            elif subject == "funds":
+                administer(client, Asset("USD", 2))
+                administer(client, Deposit("bank", 1, "", "USD", 5))
+                assert [each.total for each in query_funds(config, asks_node=False).balances] == [5]
+                assert client.balances()[0].total == 5
             elif subject == "sessions":
                 with Client(venue.config, name="new"):
                     assert "new" in [session.name for session in named_sessions(config)]

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 from decimal import Decimal
+from functools import lru_cache
 from typing import Any
 
 from seriatim.engine.amounts import from_millionths, from_units
@@ -29,6 +30,14 @@ def entries(reader: SectionReader, layout: str) -> Iterator[tuple[Any, ...]]:
         yield reader.take(layout)
 
 
+@lru_cache(maxsize=1)  # each query for balances repeats them, and validation is slow
+def _instruments(rows: tuple[tuple[Any, ...], ...]) -> tuple[FundedInstrument, ...]:
+    return tuple(
+        FundedInstrument(instrument(*terms), name_of(base), name_of(quote), *map(from_millionths, (maker, taker, cap)))
+        for *terms, base, quote, maker, taker, cap, _ in rows
+    )
+
+
 def parse(reader: SectionReader) -> Funds:
     """Read the whole section, which needs no other."""
     decimals = dict(entries(reader, ASSET))
@@ -38,11 +47,8 @@ def parse(reader: SectionReader) -> Funds:
         return from_units(int.from_bytes(units, "little", signed=True), decimals[asset])
 
     assets = tuple(Asset(name_of(name), count) for name, count in decimals.items())
-    rows = list(entries(reader, INSTRUMENT))
-    instruments = tuple(
-        FundedInstrument(instrument(*terms), name_of(base), name_of(quote), *map(from_millionths, (maker, taker, cap)))
-        for *terms, base, quote, maker, taker, cap, _ in rows
-    )
+    rows = tuple(entries(reader, INSTRUMENT))
+    instruments = _instruments(rows)
     fees = tuple(
         SetFees(from_millionths(maker), from_millionths(taker), number if has_instrument else None, name_of(owner))
         for owner, has_instrument, number, maker, taker in entries(reader, RATES)

@@ -16,6 +16,7 @@ use sequencer::session::names::SessionName;
 use sequencer::session::tenants::ClientTag;
 use sequencer::session::users::{ALL_ROLES, OPERATOR, User, UserName};
 use sequencer_io::error::{Code, Error};
+use std::collections::BTreeMap;
 use std::sync::MutexGuard;
 
 /// A `NAMED_SESSION` row.
@@ -153,8 +154,22 @@ impl ReplicaHandle {
         Ok(body)
     }
 
-    fn owner_of(&self, py: Python<'_>, session: u32) -> PyResult<UserName> {
-        self.read(py, |replica| replica.engine().owner_of(session))
+    fn owner_of(&self, py: Python<'_>, session: u32) -> PyResult<Option<UserName>> {
+        self.read(py, |replica| {
+            let holder = replica.sessions().get(session).filter(|session| !session.expired)?.holder();
+            Some(holder.tenant.unwrap_or(holder.user))
+        })
+    }
+
+    fn owners(&self, py: Python<'_>) -> PyResult<BTreeMap<UserName, (UserName, SessionName)>> {
+        self.read(py, |replica| {
+            let mut owners = BTreeMap::new();
+            for (_, session) in replica.sessions().iter() {
+                owners.insert(session.owner, (session.owner, [0; _]));
+                owners.extend(session.tenant.as_ref().map(|tenant| (tenant.name, (session.owner, tenant.label))));
+            }
+            owners
+        })
     }
 
     fn is_disabled(&self, py: Python<'_>, user: UserName) -> PyResult<bool> {

@@ -50,7 +50,8 @@ class RecorderQuery:
     It fails over to the next recorder when one is unreachable, lacks the data, or lags because its member is down.
 
     A query that `is_current` reflects all that a cluster has acknowledged before it began: it first asks the leader for
-    its seq. That takes a commit, so periodic queries do without it.
+    its seq. That takes a commit, so periodic queries do without it. With `asks_node`, it also asks a node that is not
+    known as a cluster's: a `relaxed` one acknowledges commands before its journal has them.
     """
 
     def __init__(
@@ -63,7 +64,10 @@ class RecorderQuery:
         *,
         trailer: bytes = b"",
         is_current: bool = False,
+        asks_node: bool = False,
+        schema_version_min: int = 0,
     ) -> None:
+        self._asks_node, self._schema_version_min = asks_node, schema_version_min
         self._discovery, self._is_current = Discovery(config), is_current
         self._leader: NodeQuery | None = None
         self._seq = 0
@@ -88,7 +92,7 @@ class RecorderQuery:
         addresses = self._discovery.addresses
         self._awaits_addresses = addresses.is_pending and self._discovery.learns_recorders and not addresses.recorders
         self._choice = RecorderChoice(self._discovery)
-        if self._is_current and addresses.is_cluster and addresses.recorders:
+        if self._is_current and (addresses.is_cluster or self._asks_node) and addresses.recorders:
             self._leader = NodeQuery(self._config, self._discovery, self._pool)
 
     def start_timeout(self) -> None:
@@ -162,7 +166,8 @@ class RecorderQuery:
             raise FollowRefused(str(error), FollowEnd.DENIED if is_denied else FollowEnd.NOT_ALLOWED) from None
         if state is not None:
             self._leader, self._seq, self._choice = None, state.seq, RecorderChoice(self._discovery)
-        elif now > self._deadline:
+            self._deadline = max(self._deadline, now + DISCOVERY_TIMEOUT_S)
+        elif now > self._started_at + self._timeout_s:
             raise self.timeout_error()
         return state is not None
 
@@ -217,11 +222,19 @@ class RecorderQuery:
             idle = self._pool.acquire(channel) if self._pool is not None else None
             steps = self._use(idle or RecorderConnection.for_client(self._config, channel, self._on_message))
         timeout_message = next(steps, None)
-        if timeout_message is None:
+        if 0 < self.schema_version < self._schema_version_min:
+            self._leave_old_recorder()
+        elif timeout_message is None:
             self._connecting, self._received_at = None, now
             self._deadline = max(self._deadline, self._started_at + self._timeout_s)
         else:
             self._failure = timeout_message
+
+    def _leave_old_recorder(self) -> None:
+        reason = f"the recorder on {self._choice.channel} is too old to serve {self._what}; upgrade it"
+        if not self._choice.should_ask_others(self._choice.channel):
+            raise FollowRefused(reason, FollowEnd.UNSUPPORTED_VERSION)
+        self.retry(reason)
 
     def _on_message(self, data: memoryview) -> None:
         if self._connection is None:
@@ -288,7 +301,7 @@ class RecorderQuery:
 
     def refusal_error(self, reason: FollowEnd) -> FollowRefused:
         """Return the error to raise when a recorder refuses the query for `reason`."""
-        return FollowRefused(f"a recorder refused to serve {self._what}: {reason.name.lower()}", reason)
+        return _refusal_error(self._what, reason)
 
     def close(self) -> None:
         """Disconnect. A later `poll` reconnects."""
@@ -306,6 +319,10 @@ class RecorderQuery:
             self._connection = None
 
 
+def _refusal_error(what: str, reason: FollowEnd) -> FollowRefused:
+    return FollowRefused(f"a recorder refused to serve {what}: {reason.name.lower()}", reason)
+
+
 def query_rows(
     config: ClientConfig,
     what: str,
@@ -316,18 +333,37 @@ def query_rows(
     check: Callable[[], None] = lambda: None,
     is_current: bool = True,
 ) -> tuple[Any, np.ndarray]:
-    """Run a query, blocking until all chunks have arrived. Return the last chunk's header, and all rows, in
-    that one of the `layouts` which the recorder has sent.
+    """Like `query_chunks`, but return the rows, in that one of the `layouts` which the recorder has sent."""
+    header, data = query_chunks(
+        config, what, request, lambda it: it.rows_left, pool=pool, trailer=trailer, check=check, is_current=is_current
+    )
+    if (row := next((each for each in layouts if each.itemsize == header.row_bytes), None)) is None:
+        raise _refusal_error(what, FollowEnd.UNSUPPORTED_VERSION)
+    return header, np.frombuffer(data, row)
+
+
+def query_chunks(
+    config: ClientConfig,
+    what: str,
+    request: MakeRequest,
+    remaining: Callable[[Any], int],
+    *,
+    check: Callable[[], None],
+    is_current: bool = True,
+    **options: Any,
+) -> tuple[Any, bytearray]:
+    """Run a `RecorderQuery` with these `options`, blocking until a chunk's header has nothing `remaining`. Return that
+    header, and the joined payloads.
 
     Raises FollowRefused, and NoRecorder or NoAnswer after `config.timeout_s`. `check` may raise to end the wait.
     """
-    chunks: list[np.ndarray] = []
+    chunks: list[memoryview] = []
 
     def build_request(correlation_id: int, proof: bytes) -> Request:
         chunks.clear()  # a new connection delivers all of them again
         return request(correlation_id, proof)
 
-    query = RecorderQuery(config, what, build_request, config.timeout_s, pool, trailer=trailer, is_current=is_current)
+    query = RecorderQuery(config, what, build_request, config.timeout_s, is_current=is_current, **options)
     deadline, result = time.monotonic() + config.timeout_s, None
     try:
         while True:
@@ -335,13 +371,11 @@ def query_rows(
                 if isinstance(header, FollowEnded):
                     if result is None and header.reason is not FollowEnd.STOPPING:
                         raise query.refusal_error(header.reason)
-                elif (row := next((each for each in layouts if each.itemsize == header.row_bytes), None)) is None:
-                    raise query.refusal_error(FollowEnd.UNSUPPORTED_VERSION)
                 else:
-                    chunks.append(np.frombuffer(data, row))
-                    if not header.rows_left:
-                        result = header, np.concatenate(chunks)
-            if result is not None and (pool is None or not query.is_in_flight):  # reuse needs the response's end
+                    chunks.append(data)
+                    if not remaining(header):
+                        result = header, bytearray().join(chunks)
+            if result is not None and not (options.get("pool") and query.is_in_flight):  # reuse needs the end
                 return result
             if time.monotonic() > deadline:
                 raise query.timeout_error()

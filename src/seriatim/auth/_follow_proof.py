@@ -8,6 +8,7 @@ from seriatim.schemas import (
     EventsRequest,
     FixSessionsRequest,
     FollowRequest,
+    FundsRequest,
     InstrumentsRequest,
     NamedSessionsRequest,
     OrdersRequest,
@@ -21,6 +22,7 @@ Request = (
     | NamedSessionsRequest
     | CheckpointRequest
     | FixSessionsRequest
+    | FundsRequest
 )
 
 PROTOCOL_VERSION = 3

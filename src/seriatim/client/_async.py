@@ -28,7 +28,7 @@ from seriatim.client._session import (
 from seriatim.client._session_orders import live_orders
 from seriatim.client._waiters import SEND, Lane, Waiters
 from seriatim.config import check_time
-from seriatim.engine import ClientEvent, EventArray
+from seriatim.engine import Balance, ClientEvent, EventArray, Funds
 from seriatim.engine.event_rows import client_event_of, unpack_event
 from seriatim.errors import Disconnected, OutcomeUnknown, SessionEnded
 
@@ -228,3 +228,16 @@ class AsyncClient(BaseClient):
         if self._virtual is not None:
             return await self._virtual.orders(self.session, last_known.number)
         return await asyncio.to_thread(live_orders, self._link.recorder_config(), self.session, last_known)
+
+    async def balances(self) -> tuple[Balance, ...]:
+        """See `Client.balances`. The query runs in a thread."""
+        return (await self._funds(all_owners=False)).balances
+
+    async def funds(self) -> Funds:
+        """See `Client.funds`. The query runs in a thread."""
+        return await self._funds(all_owners=True)
+
+    async def _funds(self, *, all_owners: bool) -> Funds:
+        if self._virtual is not None:
+            return await self._virtual.funds(self.session, all_owners and not self._claim.tenant)
+        return await asyncio.to_thread(self._funds_query(all_owners=all_owners))

@@ -23,7 +23,7 @@ from seriatim.client._session import (
 )
 from seriatim.client._session_orders import live_orders
 from seriatim.config import check_time
-from seriatim.engine import EventArray
+from seriatim.engine import Balance, EventArray, Funds
 from seriatim.errors import OutcomeUnknown
 
 
@@ -221,3 +221,21 @@ class Client(BaseClient):
         if self._virtual is not None:
             return self._virtual.blocking_orders(self.session, last_known.number)
         return live_orders(self._link.recorder_config(), self.session, last_known)
+
+    def balances(self) -> tuple[Balance, ...]:
+        """Return the wallets of the session's owner from a recorder, after all that the venue has acknowledged.
+
+        Raises NoRecorder or NoAnswer like `orders`, and FollowRefused if the recorder is too old.
+        """
+        return self._funds(all_owners=False).balances
+
+    def funds(self) -> Funds:
+        """Like `balances`, with the assets, funded instruments, fees and pending withdrawals. The operator and the
+        roles `treasury`, `administer` and `observe` get those of all owners, and the sources of transfers.
+        """
+        return self._funds(all_owners=True)
+
+    def _funds(self, *, all_owners: bool) -> Funds:
+        if self._virtual is not None:
+            return self._virtual.blocking_funds(self.session, all_owners and not self._claim.tenant)
+        return self._funds_query(all_owners=all_owners)()

@@ -5,6 +5,7 @@ import sys
 import threading
 from collections.abc import Callable, Generator, Iterable, Sequence
 from contextlib import contextmanager, suppress
+from functools import partial
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -16,12 +17,13 @@ from seriatim._core import client as core
 from seriatim._transport.session_claim import NO_TAG, Claim
 from seriatim.aeron._gate import release_at_exit
 from seriatim.client._commands import command_number, poll_limit
+from seriatim.client._funds import query_funds
 from seriatim.client._native_link import NativeLink
 from seriatim.client._outcome import Outcome, read_outcome
 from seriatim.client._replies import Replies
 from seriatim.config import IPC, ClientConfig
-from seriatim.engine import EVENT, EventArray
-from seriatim.errors import ConfigError, OutcomeForgotten, OutcomeUnknown, UsedAfterFork
+from seriatim.engine import EVENT, EventArray, Funds
+from seriatim.errors import ConfigError, Disconnected, OutcomeForgotten, OutcomeUnknown, UsedAfterFork
 from seriatim.schemas import OutcomeKind
 
 log = Log("seriatim.client")
@@ -228,6 +230,21 @@ class BaseClient:
                 f"event log of a recorder has its events: EventLog(FOLDER).of_command({self.session}, {row['number']})"
             )
         return read_outcome(row)
+
+    def _funds_query(self, *, all_owners: bool) -> Callable[[], Funds]:
+        """Return the blocking query for this session's funds."""
+        if not self.session:
+            raise Disconnected("this client has no session yet; call connect() first")
+        is_relaxed = LastEvent(*self._session.last_known_event).epoch != 0
+        return partial(
+            query_funds,
+            self._link.recorder_config(),
+            session=self.session,
+            on_behalf_of=self._claim.on_behalf_of,
+            tenant=self._claim.tenant,
+            all_owners=all_owners,
+            asks_node=is_relaxed or self.path == "grpc",  # a gRPC gateway may lead to a cluster
+        )
 
     def _timeout(self, timeout_s: float | None) -> float:
         return self.config.timeout_s if timeout_s is None else timeout_s

@@ -189,6 +189,7 @@ def test_every_kind_of_client_can_encrypt(strict: Venue):
     with Link(strict.config()) as link:
         for session in link.sessions(2):
             assert [bid(session)["cl_ord_id"]] == session.orders().orders["cl_ord_id"].tolist()
+            assert session.balances() == ()
     connection = "--ingress", udp(strict.port), "--aeron-dir", strict.node.aeron_dir, "--key-file", strict.node.key_file
     definition = "3", "ELM", "--tick-size", "1", "--lot-size", "1", "--timeout", TIMEOUT_S
     run_command("admin", "instrument", "define", *definition, *connection, "--tls-ca-file", strict.tls.ca)

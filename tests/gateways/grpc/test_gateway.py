@@ -16,6 +16,7 @@ from seriatim._transport.grpc_framing import CARRIED_BYTES_MAX, METHOD, pack, un
 from seriatim.auth.keys import write_key
 from seriatim.client import Client, Link
 from seriatim.config import ClientConfig, Fallback
+from seriatim.engine import Asset
 from seriatim.errors import ConfigError, Disconnected, LogonRefused, NoAnswer, NodeFailed
 from seriatim.gateways.grpc.connection import implies_logon, is_heartbeat
 from seriatim.schemas import Connect, Heartbeat, Leadership, Logoff, RefusalReason, SessionOpened
@@ -74,6 +75,8 @@ def test_a_client_trades_by_grpc_and_queries_the_recorder(venue: SupervisedNode,
     with Client(grpc_only_config(venue, f"127.0.0.1:{gateway.port}")) as client:
         assert client.call(order(1, price=1)).columns()["kind"].tolist() == ["ACCEPTED"]
         assert client.orders().orders["cl_ord_id"].tolist() == [1]
+        client.call(Asset("USD", 2))
+        assert client.funds().assets == (Asset("USD", 2),)
         assert (client.path, client.commands_by_path) == ("grpc", {"grpc": 1})
         session = client.session
     with Client(grpc_only_config(venue, f"127.0.0.1:{gateway.port}"), session=session, last_event=0) as successor:
