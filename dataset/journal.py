@@ -85,6 +85,16 @@ class Journal:
         """The table of published messages and replies."""
         return Table(self.source, "messages", decimals=self._decimals)
 
+    @property
+    def postings(self) -> Table:
+        """The double-entry table of all changes to wallets. It begins with the balances before the first command."""
+        return Table(self.source, "postings", decimals=self._decimals)
+
+    @property
+    def transfers(self) -> Table:
+        """The table of deposits, withdrawals and transfers, including refused ones."""
+        return Table(self.source, "transfers", decimals=self._decimals)
+
     def between(self, since: MomentLike | None = None, until: MomentLike | None = None) -> "Journal":
         """The commands from `since` to `until`, both inclusive."""
         return self._with(self.source.between(since, until))

@@ -1,4 +1,4 @@
-"""A venue's state at one moment of its journal: books, orders, positions and the engine."""
+"""A venue's state at one moment of its journal: books, orders, positions, funds and the engine."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -8,9 +8,10 @@ from itertools import zip_longest
 from typing import NamedTuple
 
 from seriatim.auth.users import user_label
+from seriatim.dataset._wallets import WalletBalance, replica_funds, wallet_balances
 from seriatim.dataset.source import JournalRange
 from seriatim.dataset.times import format_time
-from seriatim.engine import NO_PRICE, Engine, Instrument, InstrumentTable
+from seriatim.engine import NO_PRICE, Engine, Funds, Instrument, InstrumentTable
 from seriatim.engine.engine import LEVELS_MAX
 from seriatim.engine.sections import Sections
 from seriatim.engine.values import checked_int
@@ -149,6 +150,14 @@ class JournalState:
                 user, name = self._owners.get(session, (None, None))
                 positions.append(NetPosition(user, session, name, account, terms.symbol, quantity))
         return positions
+
+    def balances(self) -> list[WalletBalance]:
+        """All wallets, including the venue's own, by owner, account and asset. Owners are named as in the tables."""
+        return wallet_balances(self._replica)
+
+    def funds(self) -> Funds:
+        """The assets, fee rates, wallets, sources and pending withdrawals. Owners are named as in commands."""
+        return replica_funds(self._replica)
 
     @cached_property
     def engine(self) -> Engine:

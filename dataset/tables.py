@@ -19,7 +19,17 @@ if TYPE_CHECKING:
 
 __all__ = ["TABLE_NAMES", "Table"]
 
-TABLE_NAMES = "commands", "order_events", "trades", "quotes", "sessions", "instruments", "messages"
+TABLE_NAMES = (
+    "commands",
+    "order_events",
+    "trades",
+    "quotes",
+    "sessions",
+    "instruments",
+    "messages",
+    "postings",
+    "transfers",
+)
 """The tables, each of which is a property of a `Journal`."""
 DECIMALS = 9
 """The default number of decimal places. A price times a quantity then still has room for 20 integer digits."""
@@ -85,6 +95,9 @@ class Table:
             with self._start(is_from_oldest=is_from_oldest) as (replica, ledger, runs):
                 state = replica.release()
                 pending = native.Scan(self.name, self.schema.names, self._decimals, state, ledger, first_seq)
+                if self.name != "sessions" and self._has_column_ending("tenant"):
+                    with self._source.replica_at(self._source.last_seq) as last:
+                        pending.add_tenants(last.release())
                 for run in runs:
                     size_bytes = pending.apply(state, run.data)
                     if may_restart and not is_from_oldest and pending.has_unseen_bust():

@@ -19,6 +19,8 @@ pub enum Type {
     Time,
     /// `decimal128` with 38 digits.
     Decimal,
+    /// `decimal128` with 38 digits, of which 18 are decimal places.
+    Amount,
     /// `string`.
     Text,
     /// `binary`.

@@ -1,12 +1,13 @@
 //! The user and the name of each session. Both are kept after the session expires, because its trades can still be
 //! busted.
 
-use crate::names::Label;
+use crate::names::{Label, unpadded};
 use messages::{ReadBuf, close_session_codec, open_session_codec};
 use sequencer::collections::by_session::BySession;
 use sequencer::log::frame::{CommandFrame, MESSAGE_HEADER_BYTES};
 use sequencer::replica::Replica;
 use sequencer::session::table::Session;
+use sequencer::session::users::UserName;
 use std::collections::BTreeMap;
 
 /// The owner of a session.
@@ -21,13 +22,18 @@ pub struct Identity {
 impl Identity {
     /// Returns a session's owner.
     pub fn of(session: &Session) -> Self {
-        let user = match Label::from_padded(&session.owner) {
-            None => Label::new("operator"),
-            Some(name) if name.as_str() == "operator" => Label::new("user operator"),
-            Some(name) => name,
-        };
+        let user = owner_label(&session.owner);
         Self { user, session_name: session.name.as_deref().and_then(|name| Label::from_padded(name)) }
     }
+}
+
+/// Returns the name under which tables show a user, or the owner of a wallet.
+pub fn owner_label(name: &UserName) -> Label {
+    Label::new(match &*unpadded(name) {
+        "" => "operator",
+        "operator" => "user operator",
+        other => other,
+    })
 }
 
 /// The identity of every session that has been seen. A user's unnamed sessions share one identity.
@@ -37,6 +43,8 @@ pub struct Identities {
     /// Indices into `identities`, plus 1.
     by_session: BySession,
     slots: BTreeMap<Identity, u32>,
+    /// The label of each tenant, by its name in the engine.
+    tenants: BTreeMap<UserName, Label>,
 }
 
 impl Identities {
@@ -60,6 +68,17 @@ impl Identities {
 
     fn add(&mut self, id: u32, session: &Session) {
         self.insert(id, Identity::of(session));
+        self.add_tenant(session);
+    }
+
+    /// Notes the label of a session's tenant, if it has one.
+    pub fn add_tenant(&mut self, session: &Session) {
+        self.tenants.extend(session.tenant.as_ref().and_then(|it| Some((it.name, Label::from_padded(&it.label)?))));
+    }
+
+    /// Returns the label of an owner that is a known tenant.
+    pub fn tenant(&self, owner: &UserName) -> Option<&Label> {
+        self.tenants.get(owner)
     }
 
     /// Sets a session's identity.

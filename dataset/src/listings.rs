@@ -2,6 +2,7 @@
 
 use crate::names::Label;
 use crate::scale::Scale;
+use engine::Engine;
 use engine::command::Instrument;
 
 /// An instrument as tables show it.
@@ -12,6 +13,8 @@ pub struct Listing {
     pub tick: Scale,
     /// Converts lots to decimal quantities.
     pub lot: Scale,
+    /// The quote asset, if the instrument is funded.
+    pub quote: Option<Label>,
 }
 
 /// The instruments, by id.
@@ -28,12 +31,13 @@ impl Listings {
     }
 
     /// Adds an instrument that the engine has accepted.
-    pub fn add(&mut self, instrument: &Instrument) {
+    pub fn add(&mut self, instrument: &Instrument, engine: &Engine) {
         let index = instrument.id as usize;
         self.by_id.resize_with(self.by_id.len().max(index + 1), || None);
         let [tick, lot] = [instrument.tick_size, instrument.lot_size].map(|size| Scale::new(size, self.decimals));
+        let quote = engine.funding(instrument.id).and_then(|funding| Label::from_padded(&funding.quote.name));
         self.by_id[index] =
-            Label::from_padded(&instrument.symbol).map(|symbol| Box::new(Listing { symbol, tick, lot }));
+            Label::from_padded(&instrument.symbol).map(|symbol| Box::new(Listing { symbol, tick, lot, quote }));
     }
 
     /// Returns an instrument.

@@ -1,5 +1,8 @@
 //! The names of enum values and commands, taken from the schema and converted to snake case.
 
+use engine::command::TransferAction;
+use engine::funds::DecidedTransfer;
+use std::borrow::Cow;
 use std::fmt::Display;
 
 /// Maximum length of a text that is appended with a single fixed-size copy.
@@ -40,6 +43,24 @@ impl Label {
         } else {
             out.extend_from_slice(self.text.as_bytes());
         }
+    }
+}
+
+/// Returns a name without its padding. A refused command's name may have any bytes: invalid ones become U+FFFD, as do
+/// zeros inside it, so that it cannot pass for a valid name.
+pub fn unpadded(name: &[u8]) -> Cow<'_, str> {
+    let text = String::from_utf8_lossy(&name[..name.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1)]);
+    if text.contains('\0') { text.replace('\0', "\u{fffd}").into() } else { text }
+}
+
+/// Returns the value of a transfer's `kind` column.
+pub fn transfer_kind(decided: &DecidedTransfer) -> &'static str {
+    match decided.transfer.action {
+        TransferAction::Deposit { .. } => "deposit",
+        TransferAction::Withdraw { .. } => "withdraw",
+        TransferAction::Settle { paid: true, .. } => "withdrawal_paid",
+        TransferAction::Settle { paid: false, .. } => "withdrawal_cancelled",
+        TransferAction::Move { .. } => "transfer",
     }
 }
 

@@ -1,7 +1,11 @@
-//! Exact conversion of ticks and lots to the integers of a decimal column.
+//! Exact conversion of ticks, lots and amounts to the integers of a decimal column.
 
-use engine::command::Decimal;
+use engine::command::{Decimal, TransferAction};
+use engine::fees::Amount;
+use engine::funds::DecidedTransfer;
 
+/// Decimal places of an amount's column: those of the finest asset.
+const AMOUNT_DECIMALS: u8 = 18;
 /// Exclusive bound of a value with 38 digits, the most that `decimal128` holds.
 const VALUE_END: u128 = 10_u128.pow(38);
 
@@ -55,4 +59,21 @@ pub fn stated_value(number: gateways::decimal::Decimal, decimals: u8) -> Option<
     // A parsed number has no trailing zeros after the point, so a negative shift would drop a digit.
     let power = 10_i128.checked_pow((number.exponent + i32::from(decimals)).try_into().ok()?)?;
     number.mantissa.checked_mul(power).filter(|value| value.unsigned_abs() < VALUE_END)
+}
+
+/// Returns the integer of an amount's column; `None` if it has more than 38 digits.
+pub fn amount_value(Amount { units, decimals }: Amount) -> Option<i128> {
+    stated_value(gateways::decimal::Decimal { mantissa: units, exponent: -i32::from(decimals) }, AMOUNT_DECIMALS)
+}
+
+/// Returns a transfer's amount. If the engine could not convert it, that is the stated one, provided it fits a column.
+pub fn transfer_amount(decided: &DecidedTransfer) -> Option<Amount> {
+    use TransferAction::{Deposit, Move, Withdraw};
+    decided.amount.or_else(|| {
+        let (Deposit { amount, .. } | Withdraw { amount, .. } | Move { amount, .. }) = decided.transfer.action else {
+            return None;
+        };
+        let stated = gateways::decimal::Decimal { mantissa: amount.mantissa(), exponent: amount.exponent().into() };
+        Some(Amount { units: stated_value(stated, AMOUNT_DECIMALS)?, decimals: AMOUNT_DECIMALS })
+    })
 }

@@ -10,9 +10,11 @@ use crate::tables::commands::Commands;
 use crate::tables::instruments::Instruments;
 use crate::tables::messages::Messages;
 use crate::tables::order_events::OrderEvents;
+use crate::tables::postings::Postings;
 use crate::tables::quotes::Quotes;
 use crate::tables::sessions::Sessions;
 use crate::tables::trades::Trades;
+use crate::tables::transfers::Transfers;
 use crate::writer::{Output, Writer};
 use engine::event::Event;
 use fix::client::SessionState;
@@ -77,11 +79,14 @@ impl Scan {
     /// `decimals` must not exceed 18. Returns `None` if there is no such table.
     pub fn new(
         name: &str,
-        replica: &Replica,
+        replica: &mut Replica,
         ledger: Option<&Ledger<SessionState>>,
         first_seq: u64,
         decimals: u8,
     ) -> Option<Self> {
+        if matches!(name, "postings" | "transfers") {
+            replica.record_postings();
+        }
         let ids = || ClientIds::of(replica, ledger);
         let mut table = match name {
             "commands" => boxed(Commands::new(replica, ids())),
@@ -91,10 +96,12 @@ impl Scan {
             "sessions" => boxed(Sessions::new(replica, first_seq)),
             "instruments" => boxed(Instruments),
             "messages" => boxed(Messages),
+            "postings" => boxed(Postings::new(replica, first_seq)),
+            "transfers" => boxed(Transfers),
             _ => return None,
         };
         let (identities, mut listings) = (Identities::of(replica), Listings::new(decimals));
-        replica.engine().instruments().for_each(|instrument| listings.add(instrument));
+        replica.engine().instruments().for_each(|instrument| listings.add(instrument, replica.engine()));
         let mut output = Output::new(identities, listings);
         table.flush(&mut output); // defines the columns
         Some(Self {
@@ -106,12 +113,17 @@ impl Scan {
         })
     }
 
+    /// Learns the tenants of a later state, because a tenant can get a deposit before its first logon names it.
+    pub fn add_tenants(&mut self, later: &Replica) {
+        later.sessions().iter().for_each(|(_, session)| self.output.identities.add_tenant(session));
+    }
+
     /// Adds the rows of the frame that the replica has just executed.
     #[inline]
     pub fn apply(&mut self, frame: &SequencedFrame, replica: &Replica) {
         self.output.identities.apply(&frame.command, replica);
         match replica.events().first() {
-            Some(Event::InstrumentDefined(_) | Event::Administered(_)) => self.add_listings(replica.events()),
+            Some(Event::InstrumentDefined(_) | Event::Administered(_)) => self.add_listings(replica),
             Some(Event::TradeBusted(bust)) if frame.seq >= self.first_seq && bust.trade_id <= self.unseen_trade_id => {
                 self.has_unseen_bust |= [bust.first, bust.second].iter().any(|it| may_be_named(it.session, replica));
             }
@@ -121,11 +133,11 @@ impl Scan {
     }
 
     #[cold]
-    fn add_listings(&mut self, events: &[Event]) {
-        for event in events {
+    fn add_listings(&mut self, replica: &Replica) {
+        for event in replica.events() {
             if let Event::InstrumentDefined(defined) = event {
                 self.table.flush(&mut self.output); // earlier rows must not get the new symbol
-                self.output.listings.add(&defined.instrument);
+                self.output.listings.add(&defined.instrument, replica.engine());
             }
         }
     }

@@ -4,11 +4,15 @@ pub mod commands;
 pub mod instruments;
 pub mod messages;
 pub mod order_events;
+pub mod postings;
 pub mod quotes;
 pub mod sessions;
 pub mod trades;
+pub mod transfers;
 
 use crate::writer::Writer;
+use engine::Recipient;
+use engine::fees::{Amount, FillFees};
 use sequencer::log::frame::SequencedFrame;
 use sequencer::replica::Replica;
 
@@ -25,6 +29,13 @@ pub trait Table: Send {
 
     /// Writes every column.
     fn write(out: &mut Writer<Self::Row>);
+}
+
+/// Returns a party's fee. A bust has a negative quantity, and reverses the fee.
+#[inline]
+fn signed_fee(fees: FillFees, party: Recipient, price: i64, quantity: i64) -> Option<Amount> {
+    let fee = fees.fee(party, price, quantity.abs())?;
+    Some(Amount { units: fee.units * i128::from(quantity.signum()), ..fee })
 }
 
 /// Returns the value of the `event` column for the event at `index` of its command.

@@ -2,12 +2,14 @@
 
 use crate::batch::{Batch, Column, Type};
 use crate::client_ids::ClientId;
-use crate::identities::Identities;
+use crate::identities::{Identities, owner_label};
 use crate::listings::{Listing, Listings};
-use crate::names::{Label, Named};
-use crate::scale::{Scale, ScaleError, stated_value};
+use crate::names::{Label, Named, unpadded};
+use crate::scale::{Scale, ScaleError, amount_value, stated_value};
+use engine::fees;
 use engine::limits::OFFSETS_PER_TICK;
 use gateways::decimal::Decimal;
+use sequencer::session::users::UserName;
 use std::borrow::Cow;
 
 /// A batch, and the names and scales that its rows refer to.
@@ -100,6 +102,22 @@ impl<'a, R> Writer<'a, R> {
         self.fixed(name, Type::Time, |row| value(row).into().map(i64::to_le_bytes));
     }
 
+    /// Writes an amount of an asset.
+    pub fn amount(&mut self, name: &'static str, amount: impl Fn(&R) -> Option<fees::Amount>) {
+        let mut error = None;
+        self.column(name, Type::Amount, |column, rows, _, _| {
+            column.extend_fixed(rows, |row| {
+                let amount = amount(row)?;
+                let value = amount_value(amount);
+                if value.is_none() {
+                    error = Some(format!("the {name} {amount} has more than 20 whole digits; select other columns"));
+                }
+                value.map(i128::to_le_bytes)
+            });
+        });
+        self.output.error = self.output.error.take().or(error);
+    }
+
     fn fixed<const N: usize>(&mut self, name: &'static str, kind: Type, value: impl Fn(&R) -> Option<[u8; N]>) {
         self.column(name, kind, |column, rows, _, _| column.extend_fixed(rows, value));
     }
@@ -123,6 +141,23 @@ impl<'a, R> Writer<'a, R> {
 
     pub fn symbol(&mut self, name: &'static str, instrument: impl Fn(&R) -> u32) {
         self.texts(name, |row, _, listings, out| listings.get(instrument(row)).map(|it| it.symbol.append_to(out)));
+    }
+
+    pub fn quote_asset(&mut self, name: &'static str, instrument: impl Fn(&R) -> Option<u32>) {
+        self.texts(name, |row, _, listings, out| {
+            listings.get(instrument(row)?)?.quote.as_ref().map(|it| it.append_to(out))
+        });
+    }
+
+    /// Writes a name that is padded with zeros.
+    pub fn padded(&mut self, name: &'static str, value: impl Fn(&R) -> Option<[u8; 16]>) {
+        self.texts(name, |row, _, _, out| value(row).map(|text| out.extend_from_slice(unpadded(&text).as_bytes())));
+    }
+
+    /// Writes the name of a wallet's owner, and its label if it is a tenant.
+    pub fn owner(&mut self, [name, tenant]: [&'static str; 2], owner: impl Fn(&R) -> Option<UserName>) {
+        self.texts(name, |row, _, _, out| owner(row).map(|owner| owner_label(&owner).append_to(out)));
+        self.texts(tenant, |row, identities, _, out| identities.tenant(&owner(row)?).map(|it| it.append_to(out)));
     }
 
     pub fn name<T: Named>(&mut self, name: &'static str, value: impl Fn(&R) -> T) {

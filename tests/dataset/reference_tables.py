@@ -184,7 +184,11 @@ class ReferenceTables:
             else:
                 order = self._live.get(party.order_id, {"leaves_quantity": 0})
                 row = {**order, **self._parties[event.trade_id][index], "kind": "busted"}
-            own = {column: row[column] for column in ("order_id", "client_order_id", "account")}
+            if (fee := (event.fee, event.contra_fee)[index]) is not None:
+                quotes = {each.terms.id: each.quote for each in self._replica.engine.funds().instruments}
+                row["fee"] = fee if is_fill else fee.copy_negate()
+                row["fee_asset"] = trade["fee_asset"] = quotes[event.instrument]
+            own = {column: row.get(column) for column in ("order_id", "client_order_id", "account", "fee")}
             trade |= {f"{row['side']}_{key}": value for key, value in (own | self.owners[party.session]).items()}
             yield {**row, **shared, "trade_price": event.price, "trade_quantity": quantity}
         self.trades.append(self._finished(trade))

@@ -116,6 +116,7 @@ def test_the_manual_lists_the_columns_in_order_with_their_types(table: str, venu
     schema = getattr(open_journal(venues[0]), table).schema
     assert list(listed) == schema.names
     types = {"time": "timestamp[ns, tz=UTC]", "decimal": "decimal128(38, 9)", "u32": "uint32", "u64": "uint64"}
+    types["amount"] = "decimal128(38, 18)"
     types |= {"text": "string", "name": "string", "bool": "bool", "count": "int64", "bytes": "binary"}
     assert [column for column, kind in listed.items() if kind and types[kind] != str(schema.field(column).type)] == []
 
@@ -125,6 +126,7 @@ def test_only_ids_and_positions_are_unsigned_so_that_counts_can_be_subtracted(tm
     results = *(getattr(journal, table) for table in TABLE_NAMES), journal.order(1).queue, day_report(journal.source)
     unsigned = {field.name for each in results for field in each.schema if pa.types.is_unsigned_integer(field.type)}
     ids = "_id", "session", "account", "instrument", "successor", "group", "reply_to", "recipient"
+    ids += "posting", "withdrawal"
     assert {column for column in unsigned if not column.endswith(ids)} == {"seq", "event", "epoch", "number"}
 
 

@@ -68,10 +68,15 @@ class WrittenVenue:
             self.end_block()
 
     def log_on(
-        self, session: int, user: str = "", name: str = "", roles: Roles = Roles.TRADE | Roles.ADMINISTER
+        self,
+        session: int,
+        user: str = "",
+        name: str = "",
+        roles: Roles = Roles.TRADE | Roles.ADMINISTER,
+        tenant: str = "",
     ) -> None:
         self._logons[session] += 1
-        fields = {"session_epoch": self._logons[session], "instance": 1, "roles": roles}
+        fields = {"session_epoch": self._logons[session], "instance": 1, "roles": roles, "tenant": tenant}
         self.send_bytes(0, schemas.OpenSession(session=session, user=user, name=name, **fields).encode())
 
     def close(self, session: int, end: SessionEnd = SessionEnd.DISCONNECTED) -> None:

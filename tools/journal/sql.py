@@ -16,7 +16,7 @@ ROWS_SHOWN = 1000
 """Maximum rows of the text table, which is held in memory to align its columns."""
 
 
-@click.command("sql", short_help="Query orders, trades, quotes and messages with SQL.")
+@click.command("sql", short_help="Query orders, trades, quotes, funds and messages with SQL.")
 @JOURNAL
 @click.argument("query")
 @range_options
@@ -41,9 +41,9 @@ def sql_command(
 ) -> None:
     """Run QUERY, in DuckDB's SQL, on the journal in directory JOURNAL.
 
-    The tables are commands, order_events, trades, quotes, sessions, instruments and messages; "DESCRIBE trades" lists
-    the columns of one. They are computed from the journal as they are read. Times are in UTC. Payloads are printed in
-    hexadecimal; decode(payload) gives their text.
+    The tables are commands, order_events, trades, quotes, sessions, instruments, messages, postings and transfers;
+    "DESCRIBE trades" lists the columns of one. They are computed from the journal as they are read. Times are in UTC.
+    Payloads are printed in hexadecimal; decode(payload) gives their text.
 
     \b
     Examples:

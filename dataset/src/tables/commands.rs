@@ -8,7 +8,7 @@ use crate::orders::{Order, Orders};
 use crate::requests::{Request, reject_reason};
 use crate::tables::Table;
 use crate::writer::{Priced, SESSION, Writer};
-use engine::command::{CalendarCommand, Command, Side};
+use engine::command::{CalendarCommand, Command, FundsCommand, Side};
 use engine::event::{Event, RejectReason};
 use messages::mass_cancel_codec;
 use sequencer::log::frame::{CommandFrame, SequencedFrame};
@@ -135,6 +135,8 @@ fn scope_of(command: &CommandFrame, replica: &Replica) -> Order {
             Some(report.instrument)
         }
         Some(Ok(Command::DefineInstrument(instrument))) => Some(instrument.id),
+        Some(Ok(Command::Funds(FundsCommand::DefineInstrument(funded)))) => Some(funded.terms.id),
+        Some(Ok(Command::Funds(FundsCommand::SetFees(set)))) => set.instrument,
         Some(Ok(Command::AmendInstrument(amend))) => Some(amend.instrument),
         Some(Ok(Command::DelistInstrument(delist))) => Some(delist.instrument),
         Some(Ok(Command::SetInstrumentRules(rules))) => Some(rules.instrument),

@@ -7,11 +7,12 @@ use crate::gateway_rejects::GatewayReject;
 use crate::names::{Label, Named, command_name};
 use crate::orders::{Order, Orders};
 use crate::requests::{Action, Request};
-use crate::tables::{Table, event_number};
+use crate::tables::{Table, event_number, signed_fee};
 use crate::writer::{Amount, Priced, SESSION, Writer};
-use engine::ListingStatus;
 use engine::command::{Instrument, Optional, Side, TradingPhase};
 use engine::event::{CancelReason, Event, Fill, TradeBusted};
+use engine::fees::FillFees;
+use engine::{ListingStatus, Recipient};
 use fix::trading::commands::fix_fields;
 use fix::trading::order_tags::*;
 use fix::wire::tags::Tag;
@@ -25,6 +26,7 @@ struct Trade {
     id: u64,
     price: i64,
     quantity: i64,
+    fees: FillFees,
     liquidity: Liquidity,
 }
 
@@ -160,21 +162,23 @@ impl OrderEvents {
     fn fill(&mut self, fill: &Fill) -> [(u64, Order, Trade); 2] {
         [(&fill.taker, Liquidity::Removed), (&fill.maker, Liquidity::Added)].map(|(party, liquidity)| {
             let liquidity = if fill.auction { Liquidity::Auction } else { liquidity };
-            let trade = Trade { id: fill.trade_id, price: fill.price, quantity: fill.quantity, liquidity };
+            let trade =
+                Trade { id: fill.trade_id, price: fill.price, quantity: fill.quantity, fees: fill.fees, liquidity };
             (party.order_id, self.orders.fill(party, fill.quantity), trade)
         })
     }
 
     #[cold]
     fn bust(&self, bust: &TradeBusted, replica: &Replica) -> [(u64, Order, Trade); 2] {
-        let TradeBusted { trade_id, price, quantity, instrument, first_side, .. } = *bust;
+        let TradeBusted { trade_id, price, quantity, instrument, first_side, fees, .. } = *bust;
         let second_side = if first_side == Side::Buy { Side::Sell } else { Side::Buy };
         let accounts = replica.engine().trade_accounts(trade_id);
         [(0, bust.first, first_side), (1, bust.second, second_side)].map(|(index, party, side)| {
             let (instrument, account) = (Some(instrument), accounts.map(|accounts| accounts[index]));
             let ended = Order { instrument, account, side, leaves: Some(0).into(), ..Order::unknown(party.session, 0) };
             let order = Order { cl_ord_id: party.cl_ord_id, ..*self.orders.get(party.order_id).unwrap_or(&ended) };
-            (party.order_id, order, Trade { id: trade_id, price, quantity: -quantity, liquidity: Liquidity::NullVal })
+            let trade = Trade { id: trade_id, price, quantity: -quantity, fees, liquidity: Liquidity::NullVal };
+            (party.order_id, order, trade)
         })
     }
 
@@ -287,6 +291,11 @@ impl Table for OrderEvents {
         out.price("request_price", |row| row.requested(|reject| reject.price, &[PRICE, STOP_PX]));
         out.quantity("request_quantity", |row| row.requested(|reject| reject.quantity, &[ORDER_QTY]));
         write_fix_fields(out);
+        out.amount("fee", |row| {
+            let (trade, party) = (row.trade()?, if row.event % 2 == 1 { Recipient::Maker } else { Recipient::Owner });
+            signed_fee(trade.fees, party, trade.price, trade.quantity)
+        });
+        out.quote_asset("fee_asset", |row| row.trade().filter(|it| it.fees.is_funded()).and(row.order.instrument));
     }
 }
 

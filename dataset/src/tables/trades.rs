@@ -2,10 +2,12 @@
 
 use crate::client_ids::{ClientId, ClientIds};
 use crate::names::Named;
-use crate::tables::{Table, event_number};
+use crate::tables::{Table, event_number, signed_fee};
 use crate::writer::{Amount, Priced, Writer};
+use engine::Recipient;
 use engine::command::{Side, TradeKind};
 use engine::event::Event;
+use engine::fees::FillFees;
 use sequencer::log::frame::SequencedFrame;
 use sequencer::replica::Replica;
 
@@ -15,6 +17,7 @@ pub struct Row {
     trade_id: u64,
     price: i64,
     quantity: i64,
+    fees: FillFees,
     event: u32,
     instrument: u32,
     aggressor: Side,
@@ -70,6 +73,7 @@ impl Table for Trades {
                         trade_id: $trade.trade_id,
                         price: $trade.price,
                         quantity: $quantity,
+                        fees: $trade.fees,
                         event: event_number(index, false),
                         instrument: $trade.instrument,
                         aggressor: $aggressor,
@@ -123,5 +127,12 @@ impl Table for Trades {
         party!("buy_", 0);
         party!("sell_", 1);
         out.label("reported", |row| if row.kind == TradeKind::Matched { None } else { row.kind.label() });
+        for (name, is_seller) in [("buy_fee", 0), ("sell_fee", 1)] {
+            out.amount(name, |row| {
+                let party = [Recipient::Owner, Recipient::Maker][row.party(is_seller)?];
+                signed_fee(row.fees, party, row.price, row.quantity)
+            });
+        }
+        out.quote_asset("fee_asset", |row| row.fees.is_funded().then_some(row.instrument));
     }
 }

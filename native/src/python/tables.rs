@@ -32,7 +32,7 @@ fn invalid(message: String) -> Error {
 
 fn new_scan(
     name: &str,
-    replica: &Replica,
+    replica: &mut Replica,
     ledger: Option<&FixLedger>,
     first_seq: u64,
     decimals: u8,
@@ -71,6 +71,14 @@ impl ScanHandle {
                 apply_block(replica, block, |frame, replica| scan.apply(frame, replica))?;
             }
             Ok(scan.batch().map_err(invalid)?.size_bytes())
+        })
+    }
+
+    fn add_tenants(&self, py: Python<'_>, later: &ReplicaHandle) -> PyResult<()> {
+        let scan = self.0.get(py)?;
+        later.call(py, |replica| {
+            lock(scan).add_tenants(replica);
+            Ok(())
         })
     }
 
@@ -114,11 +122,12 @@ pub mod tables {
             Type::I64 => "i64",
             Type::Time => "time",
             Type::Decimal => "decimal",
+            Type::Amount => "amount",
             Type::Text => "text",
             Type::Bytes => "bytes",
         };
         detached(py, || {
-            let mut scan = new_scan(name, &Replica::default(), None, 1, 0)?;
+            let mut scan = new_scan(name, &mut Replica::default(), None, 1, 0)?;
             Ok(scan.batch().map_err(invalid)?.columns().map(|column| (column.name, type_name(column.kind))).collect())
         })
     }

@@ -22,6 +22,9 @@ class Scan:
     def apply(self, replica: Replica, blocks: Buffer) -> int:
         """Execute blocks, and return the size in bytes of the rows that await `take`."""
 
+    def add_tenants(self, later: Replica) -> None:
+        """Learn the labels of a later state's tenants."""
+
     def has_unseen_bust(self) -> bool:
         """True once a trade older than the replica's first position was busted. Its ids and users may be missing."""
 
