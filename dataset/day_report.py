@@ -130,7 +130,7 @@ def _settings_around(source: JournalRange, day: date | None, latest: Settings) -
 
 def _settings_before_delistings(source: JournalRange) -> Iterator[Settings]:
     """The settings before the first delisting, and before each one that follows a change of calendars or listings."""
-    kinds = ["delist_instrument", "define_instrument", "assign_calendar", "set_calendar"]
+    kinds = ["delist_instrument", "define_instrument", "define_funded_instrument", "assign_calendar", "set_calendar"]
     is_relevant, has_changed = pc.field("command").isin(kinds) & pc.field("reject_reason").is_null(), True
     for batch in Table(source, "commands").select("seq", "command", "reject_reason").batches():
         for row in pa.table(batch).filter(is_relevant).to_pylist():

@@ -1,7 +1,7 @@
 """Compares a journal with another one, or with an event log: see `dataset/src/comparison.rs`."""
 
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, field, replace
 from decimal import Context, Decimal
@@ -12,11 +12,13 @@ from typing import Literal, NamedTuple
 import numpy as np
 
 from seriatim._core.comparison import Comparison
+from seriatim.dataset._command_fields import command_text
+from seriatim.dataset._wallets import DifferingBalance, differing_balances
 from seriatim.dataset.identity import current_ids
 from seriatim.dataset.source import JournalRange
 from seriatim.dataset.times import format_time
-from seriatim.engine import Event, EventKind, Instrument, InstrumentTable
-from seriatim.engine.event_rows import EventValues, event_values
+from seriatim.engine import Event, EventKind, Filled, Instrument, InstrumentTable, TradeBusted
+from seriatim.engine.event_rows import EventValues, client_event_of, event_values
 from seriatim.engine.event_text import event_text
 from seriatim.errors import PositionGone
 from seriatim.journal.errors import EventLogDamaged, EventLogMismatch, JournalError
@@ -28,7 +30,7 @@ from seriatim.recorder.follow.commands import Commands, SequencedCommand
 from seriatim.recorder.replica import RecordingReplica
 from seriatim.schemas import Side
 
-DifferenceKind = Literal["command", "events", "end", "state"]
+DifferenceKind = Literal["command", "events", "end", "state", "balances"]
 _TotalsRow = tuple[int, int, int, int, int, int, list[int] | None]
 
 EVENTS_SHOWN = 10
@@ -39,6 +41,7 @@ _HEADLINES: dict[DifferenceKind, str] = {
     "events": "the same command has different events",
     "end": "one log ends",
     "state": "the events are the same, but the state hashes differ here or shortly before",
+    "balances": "the events are the same, but the balances differ after this last command",
 }
 
 
@@ -58,6 +61,9 @@ class DifferingTrade(NamedTuple):
     sell_session: int
     sell_cl_ord_id: int
     is_bust: bool
+    buy_fee: Decimal | None = None
+    sell_fee: Decimal | None = None
+    """None if the trade was not funded. A bust has the fees that it returns."""
 
 
 class InstrumentTotals(NamedTuple):
@@ -118,7 +124,8 @@ class ExecutedCommand(NamedTuple):
 
     def __str__(self) -> str:
         command, hidden = self.command, len(self.events) - EVENTS_SHOWN
-        lines = [f"seq {command.seq}, {format_time(command.time_ns)}, session {command.session}: {command.message!r}"]
+        stamp = f"seq {command.seq}, {format_time(command.time_ns)}"
+        lines = [f"{stamp}, session {command.session}: {command_text(command.message)}"]
         lines += [f"   → {event_text(event)}" for event in self.events[:EVENTS_SHOWN]]
         return "\n".join(lines + [f"   → and {hidden:,} more events"] * (hidden > 0))
 
@@ -147,6 +154,8 @@ class Diff:
     first: FirstDifference | None
     a: ComparedLog
     b: ComparedLog
+    balances: Sequence[DifferingBalance] = ()
+    """The wallets that differ at the ends of two journals."""
 
     def __bool__(self) -> bool:
         return self.first is not None
@@ -154,7 +163,8 @@ class Diff:
     def __repr__(self) -> str:
         if self.first is None:
             return "No difference"
-        return f"{self.first}\nTrades: {self.a.own_trade_count:,} gone, {self.b.own_trade_count:,} new"
+        balances = f"\nBalances: {len(self.balances):,} differ" if self.balances else ""
+        return f"{self.first}\nTrades: {self.a.own_trade_count:,} gone, {self.b.own_trade_count:,} new{balances}"
 
     @cached_property
     def gone(self) -> list[DifferingTrade]:
@@ -196,10 +206,13 @@ def diff_journals(a: JournalRange, b: JournalRange) -> Diff:
             _compared(comparison, side, source, tables[side], partial(_replayed_events, source, seqs[side]))
             for side, source in enumerate(sources)
         ]
+        balances = differing_balances(replays[0][0], replays[1][0])
     if kind is None:
-        return Diff(None, *logs)
+        if not balances:
+            return Diff(None, logs[0], logs[1], balances)
+        kind, seqs = "balances", [source.last_seq for source in sources]
     sides = (_executed(source, seq) if seq else None for source, seq in zip(sources, seqs, strict=True))
-    return Diff(FirstDifference(kind, *sides), *logs)
+    return Diff(FirstDifference(kind, *sides), logs[0], logs[1], balances)
 
 
 def diff_event_log(source: JournalRange, folder: Path) -> Diff:
@@ -356,4 +369,7 @@ def _trade(row: EventValues, terms: Instrument) -> DifferingTrade:
     buyer, seller = (taker, maker) if row.side == Side.BUY else (maker, taker)
     amounts = terms.to_price(row.price), terms.to_quantity(row.quantity)
     is_bust = row.kind == EventKind.TRADE_BUSTED
-    return DifferingTrade(row.seq, row.time_ns, row.orig_cl_ord_id, terms.symbol, *amounts, *buyer, *seller, is_bust)
+    ids, event = (row.seq, row.time_ns, row.orig_cl_ord_id), client_event_of(row)
+    assert isinstance(event, Filled | TradeBusted)
+    fees = (event.fee, event.contra_fee) if row.side == Side.BUY else (event.contra_fee, event.fee)
+    return DifferingTrade(*ids, terms.symbol, *amounts, *buyer, *seller, is_bust, *fees)

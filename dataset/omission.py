@@ -11,20 +11,33 @@ from seriatim.errors import InvalidMoment
 from seriatim.journal.format.block import crc32c
 from seriatim.journal.format.run import Run
 from seriatim.recorder.follow.commands import Commands
-from seriatim.schemas import Logoff
+from seriatim.schemas import Deposit, Logoff, SettleWithdrawal, Transfer, Withdraw
 from seriatim.sequencer.recovery.snapshot_file import R
 from seriatim.sequencer.replica import Replica, Skip
 
+SBE_HEADER_BYTES = 8
+REFUSED_IF_ZERO = {
+    Deposit: Deposit.amount,
+    Withdraw: Withdraw.amount,
+    Transfer: Transfer.amount,
+    SettleWithdrawal: SettleWithdrawal.withdrawal,
+}
+"""For each kind of transfer, a field that is never valid as 0."""
+
 
 class RangeWithOmission(JournalRange):
-    """A range in which the command `seq` is rejected as `Skipped`. Raises InvalidMoment unless a client sent that
-    command to the engine.
+    """A range in which the command `seq` is rejected as `Skipped`, or refused if it is a transfer. Raises
+    InvalidMoment unless a client sent that command to the engine.
     """
+
+    _refusal: tuple[int, int, int] | None = None
 
     def __init__(self, base: JournalRange, seq: int) -> None:
         vars(self).update(vars(base))
-        self._base = base
-        self._skip = _skip_of(base, seq)
+        self._base, self._refusal = base, None
+        self._skip, kind = _skip_of(base, seq)
+        if (field := REFUSED_IF_ZERO.get(kind)) is not None:
+            self._refusal = seq, SBE_HEADER_BYTES + field.offset, field.type.size
 
     def __str__(self) -> str:
         return f"{self._base} without seq {self._skip.seq}"
@@ -40,7 +53,7 @@ class RangeWithOmission(JournalRange):
             from_seq = self.first_seq if self.has_since else 0
         # Snapshots taken after the omitted command include its effects, so they cannot be used.
         with self._base_range(self.first_seq).replay(min(from_seq, self._skip.seq), kind) as (replica, original):
-            replica.add_skips([self._skip])
+            replica.add_skips([] if self._refusal else [self._skip])
             runs = self._rewritten(original)
             for run in runs:
                 if run.end.next_seq > from_seq:
@@ -67,11 +80,12 @@ class RangeWithOmission(JournalRange):
     def _omission(self) -> Omission:
         start = self._base.with_seqs(self._skip.seq, self._skip.seq)
         with start.replay() as (original, _), start.replay() as (altered, _):
-            altered.add_skips([self._skip])
-            return Omission(original.release(), altered.release())
+            altered.add_skips([] if self._refusal else [self._skip])
+            return Omission(original.release(), altered.release(), self._refusal)
 
 
-def _skip_of(source: JournalRange, seq: int) -> Skip:
+def _skip_of(source: JournalRange, seq: int) -> tuple[Skip, type]:
+    """The override that skips a command, and the type of its message."""
     source.time_of(seq)  # raises if there is no such seq
     if seq > source.last_seq:
         raise InvalidMoment(f"leaving out seq {seq} changes nothing in a range that ends with seq {source.last_seq}")
@@ -84,4 +98,4 @@ def _skip_of(source: JournalRange, seq: int) -> Skip:
         )
     *_, block = run
     *_, frame = block.frames()
-    return Skip(seq, crc32c(0, frame.body))
+    return Skip(seq, crc32c(0, frame.body)), type(command.message)

@@ -3,7 +3,9 @@
 //! Each log is a sequence of commands, each followed by its events. The caller always feeds the log that lags, so
 //! memory grows only by a hash and an id for each trade that differs.
 
+use crate::scale::amount_value;
 use crate::totals::RunningTotals;
+use engine::Recipient;
 use engine::order_state::trade_id;
 use engine::rows::EventRow;
 use messages::{
@@ -99,6 +101,8 @@ struct TradeKey {
     parties: [(u32, u64); 2],
     terms: (u32, i64, i64),
     kind_and_side: [u8; 2],
+    /// Both fees, unless they are 0.
+    fees: Option<[i128; 2]>,
 }
 
 /// The state of a comparison.
@@ -302,11 +306,13 @@ impl Comparison {
             Relation::Separate => (0, row.cl_ord_id),
         };
         let parties = [(row.session, aggressor_id), (row.contra_session, row.contra_cl_ord_id)];
+        let fee = |party| row.fees().fee(party, row.price, row.quantity).and_then(amount_value).unwrap_or(0);
         let key = TradeKey {
             stamp,
             parties: parties.map(|(session, cl_ord_id)| (self.session(side, session), cl_ord_id)),
             terms: (row.instrument, row.price, row.quantity),
             kind_and_side: [row.kind, row.side],
+            fees: Some([Recipient::Owner, Recipient::Maker].map(fee)).filter(|fees| *fees != [0; 2]),
         };
         let hash = self.hasher.hash_one(key);
         if !self.logs[1 - side].remove_unmatched(hash) {

@@ -2,6 +2,9 @@
 //!
 //! That command is skipped, so all seqs are unchanged. Order and trade ids shift, so later commands that carry such an
 //! id are rewritten to name the same order or trade as before. Both histories are executed to map the ids.
+//!
+//! A skipped transfer would leave a gap in its source's numbers. So one of its fields is set to 0 instead, for which
+//! the engine refuses it and consumes its number.
 
 use engine::event::{Event, Fill, RejectReason};
 use messages::{
@@ -44,10 +47,14 @@ impl IdMap {
     }
 }
 
+/// The seq of an omitted transfer, and the bytes of its body to set to 0.
+pub type Refusal = (u64, Range<usize>);
+
 /// Rewrites the blocks of a log for a replica that skips a command.
 pub struct Omission {
     original: Box<Replica>,
     altered: Box<Replica>,
+    refusal: Option<Refusal>,
     orders: IdMap,
     trades: IdMap,
     /// The hash of the last block, once any has been changed.
@@ -55,9 +62,9 @@ pub struct Omission {
 }
 
 impl Omission {
-    /// Takes two replicas at the same block, of which `altered` will skip a command.
-    pub fn new(original: Box<Replica>, altered: Box<Replica>) -> Self {
-        Self { original, altered, orders: IdMap::default(), trades: IdMap::default(), new_hash: None }
+    /// Takes two replicas at the same block, of which `altered` will skip a command unless there is a `refusal`.
+    pub fn new(original: Box<Replica>, altered: Box<Replica>, refusal: Option<Refusal>) -> Self {
+        Self { original, altered, refusal, orders: IdMap::default(), trades: IdMap::default(), new_hash: None }
     }
 
     /// Returns the replica of the original history.
@@ -76,9 +83,9 @@ impl Omission {
             let frame = read_frame(&block[offset..])?;
             self.original.apply(&frame)?;
             let (length, command_bytes) = (frame.length, frame.command.bytes.len());
-            if let Some(id) = self.changed_id(&frame.command) {
+            if let Some((field, value)) = self.changed_field(&frame) {
                 let body_bytes = frame.command.body.len();
-                set_id(&mut block[offset..offset + length][length - command_bytes..], body_bytes, id);
+                set_field(&mut block[offset..offset + length][length - command_bytes..], body_bytes, field, value);
                 is_changed = true;
             }
             self.altered.apply(&read_frame(&block[offset..])?)?;
@@ -92,8 +99,22 @@ impl Omission {
         Ok(self.new_hash.unwrap_or(hash))
     }
 
-    /// Returns the command's order or trade id in the altered history, or `None` if it is unchanged. The original
-    /// replica must have just executed the command.
+    /// Returns the field that differs in the altered history, and its value. The original replica must have just
+    /// executed the command.
+    fn changed_field(&self, frame: &SequencedFrame) -> Option<(Range<usize>, u64)> {
+        // A skipped command must not change, because its override identifies it by its checksum.
+        if matches!(self.original.events(), [Event::Rejected(event)] if event.reason == RejectReason::Skipped) {
+            return None;
+        }
+        match &self.refusal {
+            Some((seq, field)) if *seq == frame.seq => {
+                frame.command.body.get(field.clone()).map(|_| (field.clone(), 0))
+            }
+            _ => self.changed_id(&frame.command).map(|id| (ID, id)),
+        }
+    }
+
+    /// Returns the command's order or trade id in the altered history, or `None` if it is unchanged.
     fn changed_id(&self, command: &CommandFrame) -> Option<u64> {
         let engines = [self.original.engine(), self.altered.engine()];
         let (map, last) = match command.template() {
@@ -103,10 +124,6 @@ impl Omission {
             bust_trade_codec::SBE_TEMPLATE_ID => (&self.trades, engines.map(|engine| engine.last_trade_id())),
             _ => return None,
         };
-        // A skipped command must not change, because its override identifies it by its checksum.
-        if matches!(self.original.events(), [Event::Rejected(event)] if event.reason == RejectReason::Skipped) {
-            return None;
-        }
         let id = ReadBuf::new(command.body.get(ID)?).get_u64_at(0);
         Some(map.get(id, last)).filter(|new| *new != id)
     }
@@ -145,10 +162,11 @@ fn as_fill(event: &Event) -> Option<&Fill> {
     if let Event::Filled(fill) = event { Some(fill) } else { None }
 }
 
-/// Replaces the id in a command frame that ends with a body of `body_bytes`.
-fn set_id(command: &mut [u8], body_bytes: usize, id: u64) {
+/// Replaces a field of at least 8 bytes in a command frame that ends with a body of `body_bytes`.
+fn set_field(command: &mut [u8], body_bytes: usize, field: Range<usize>, value: u64) {
     let (header, body) = command.split_at_mut(command.len() - body_bytes);
-    body[ID].copy_from_slice(&id.to_le_bytes());
+    body[field.clone()].fill(0);
+    body[field][..size_of::<u64>()].copy_from_slice(&value.to_le_bytes());
     let mut header = command_codec::CommandEncoder::default().wrap(WriteBuf::new(header), MESSAGE_HEADER_BYTES);
     header.crc(crc32c::crc32c(body));
 }

@@ -291,7 +291,9 @@ impl Player {
                     prevented += match own.reason {
                         CancelReason::Unfilled if sends_remainder => 0,
                         CancelReason::Unfilled | CancelReason::MinimumNotMet | CancelReason::SelfTrade => own.quantity,
-                        CancelReason::Collar | CancelReason::ValueAboveMaximum => own.quantity,
+                        CancelReason::Collar | CancelReason::ValueAboveMaximum | CancelReason::InsufficientFunds => {
+                            own.quantity
+                        }
                         _ => break,
                     };
                     self.ended.push(id);

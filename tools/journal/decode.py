@@ -5,6 +5,7 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
+from seriatim.dataset._command_fields import command_fields
 from seriatim.journal import Meta
 from seriatim.schemas import CodecError
 from seriatim.schemas._origin import split_origin
@@ -38,7 +39,7 @@ class CommandDecoder:
             decoded, rest = header.as_json(), frame[header.encoded_length :]
             command, origin = split_origin(rest)
             body = self.message(command)
-            decoded |= {"message": type(body).__qualname__, "fields": body.as_json()}
+            decoded |= {"message": type(body).__qualname__, "fields": command_fields(body)}
         except CodecError as error:
             return decoded | {"error": str(error), "bytes": rest.hex()}
         if origin:

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from seriatim.dataset.diff import ComparedLog, Diff, ExecutedCommand
 
 SHOWN_BY_DEFAULT = 10
-"""Number of trades and instruments that the text shows without --count."""
+"""Number of trades, instruments and wallets that the text shows without --count."""
 
 
 @click.command("diff", short_help="Compare two journals, or one with and without a command.")
@@ -56,7 +56,7 @@ def diff_command(
     as_json: bool,
     **selection: Any,
 ) -> None:
-    """Compare the journal in directory A with B: the first difference, the trades in only one, and the totals.
+    """Compare the journal in directory A with B: the first difference, the trades in only one, totals and balances.
 
     B is another journal, such as that of another day, a backup or a cluster member; or it is the event log that a
     recorder of any release has made of A. Order and trade ids that merely shift do not count, nor do the seqs and times
@@ -129,18 +129,38 @@ def print_diff(diff: "Diff", count: int) -> None:
             print_line(title + (f" (the first {count:,}; raise --count)" if log.own_trade_count > count else ""))
             print_trades(log, count)
     print_totals(diff, max(count, SHOWN_BY_DEFAULT))
+    print_balances(diff, max(count, SHOWN_BY_DEFAULT))
 
 
 def print_trades(log: "ComparedLog", count: int) -> None:
-    """Print the trades that only this side has, in lines that never wrap."""
+    """Print the trades that only this side has."""
     rows: list[tuple[str, ...]] = [
-        ("time, UTC", "seq", "trade", "symbol", "price", "quantity", "buy order", "sell order", "")
+        ("time, UTC", "seq", "trade", "symbol", "price", "quantity", "buy order", "sell order", "", "")
     ]
     for trade in log.own_trades(count):
         fields = trade.seq, trade.trade_id, trade.symbol, f"{trade.price:f}", f"{trade.quantity:f}"
         orders = trade.buy_order_id or "reported", trade.sell_order_id or "reported"
-        cells = utc(trade.time_ns), *fields, *orders, "bust" if trade.is_bust else ""
+        fees = "" if trade.buy_fee is None else f"buy fee {trade.buy_fee:f}, sell fee {trade.sell_fee:f}"
+        cells = utc(trade.time_ns), *fields, *orders, "bust" if trade.is_bust else "", fees
         rows.append(tuple(map(str, cells)))
+    print_aligned(rows)
+
+
+def print_balances(diff: "Diff", count: int) -> None:
+    """Print the wallets that differ between A and B."""
+    if not diff.balances:
+        return
+    rows: list[tuple[str, ...]] = [("owner", "account", "asset", "total in A", "total in B", "held in A", "held in B")]
+    for owner, tenant, account, asset, *amounts in diff.balances[:count]:
+        rows.append((tenant or owner, str(account), asset, *(f"{amount:f}" for amount in amounts)))
+    print()
+    print_aligned(rows)
+    if len(diff.balances) > count:
+        print_line(f"{len(diff.balances) - count:,} more wallets differ; raise --count")
+
+
+def print_aligned(rows: list[tuple[str, ...]]) -> None:
+    """Print right-aligned columns, in lines that never wrap."""
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
     print_line("\n".join("  ".join(map(str.rjust, row, widths)).rstrip() for row in rows))
 
@@ -190,17 +210,18 @@ def summary_json(diff: "Diff") -> dict[str, Any]:
         extent = {"name": log.name, "first_seq": log.first_seq, "last_seq": log.last_seq}
         result[name] = {**extent, "rejects": log.rejects, "totals": totals}
         result[f"{own}_count"] = log.own_trade_count
-    return result
+    return {**result, "balances": [each._asdict() for each in diff.balances]}
 
 
 def command_json(executed: "ExecutedCommand") -> dict[str, Any]:
     """A command and its events, with prices in ticks as in `journal dump`."""
+    from seriatim.dataset._command_fields import command_fields  # noqa: PLC0415
     from seriatim.schemas.plain import plain  # noqa: PLC0415
 
     command, message = executed.command, executed.command.message
     if isinstance(message, bytes):
         body = {"bytes": message.hex()}
     else:
-        body = {"message": type(message).__name__, "fields": message.as_json()}
+        body = {"message": type(message).__name__, "fields": command_fields(message)}
     events = [{"event": type(event).__name__, **plain(asdict(event))} for event in executed.events]
     return {"seq": command.seq, "time_ns": command.time_ns, "session": command.session, **body, "events": events}

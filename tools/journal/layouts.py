@@ -35,7 +35,8 @@ class Layout(NamedTuple):
 def layout_of(message: Message) -> Layout | None:
     """The layout shared by all messages with the same SBE header as `message`.
 
-    Returns None for groups, floats or arrays of numbers, which no command has.
+    Returns None for groups, floats or arrays of numbers, which no command has, and for a transfer's amount, which
+    `command_fields` formats.
     """
     fields, text = [], ""
     for piece in _pieces(type(message), message.acting_version, 0):
@@ -55,7 +56,7 @@ def _pieces(block: type[Block], version: int, offset: int) -> Iterator[str | Fie
         yield f'{", " if position else ""}"{member.name}": '
         if isinstance(member, Constant):
             yield json.dumps(plain(member.value) if member.since <= version else None)
-        elif not isinstance(member, Field | VarData) or block._order != "<":
+        elif not isinstance(member, Field | VarData) or block._order != "<" or member.name == "amount":
             yield None
         elif member.since > version:
             yield "null"

@@ -137,6 +137,7 @@ def details(row: Row) -> str:
         parts.append(f"shows {row['display_quantity']}")
     if row.get("trade_id"):
         parts += f"{row['trade_quantity']} at {row['trade_price']}", f"trade {row['trade_id']}", row["liquidity"]
+        parts += [f"fee {row['fee']} {row['fee_asset']}"] if row["fee"] else []
     if row.get("removed_quantity"):
         parts.append(f"{row['removed_quantity']} removed")
     if row.get("request_id"):

@@ -1,8 +1,10 @@
 //! An event as a JSON line, with the fields of its class in `seriatim.engine`.
 
 use super::json::{Json, Name, Value};
+use engine::Recipient;
 use engine::command::{Decimal, Instrument};
 use engine::event::{AcceptedExtended, BustedParty, Event, Fill, Party, TradeBusted};
+use engine::fees::{Amount, FillFees};
 use messages::liquidity::Liquidity;
 
 /// Appends members to a non-empty JSON object. A name alone stands for that field of `$record`.
@@ -59,7 +61,8 @@ fn filled<'a>(json: &'a mut Json, e: &Fill) -> &'a mut Json {
     members!(
         json.value("Filled"), e; own = e.taker, contra = (!e.is_reported()).then_some(e.maker), price, quantity,
         instrument, side = Name(e.taker_side), liquidity = Name(liquidity), trade_id
-    )
+    );
+    fees(json, e.fees, e.price, e.quantity)
 }
 
 fn accepted_extended<'a>(json: &'a mut Json, e: &AcceptedExtended) -> &'a mut Json {
@@ -78,7 +81,18 @@ fn busted<'a>(json: &'a mut Json, e: &TradeBusted) -> &'a mut Json {
     members!(
         json.value("TradeBusted"), e; trade_id, own = e.first, contra = (!e.is_reported()).then_some(e.second), price,
         quantity, instrument, side = Name(e.first_side)
-    )
+    );
+    fees(json, e.fees, e.price, e.quantity)
+}
+
+/// Appends both fees of a funded trade.
+fn fees(json: &mut Json, terms: FillFees, price: i64, quantity: i64) -> &mut Json {
+    for (key, party) in [(", \"fee\": ", Recipient::Owner), (", \"contra_fee\": ", Recipient::Maker)] {
+        if let Some(fee) = terms.fee(party, price, quantity) {
+            json.raw(key).value(fee);
+        }
+    }
+    json
 }
 
 impl Value for Party {
@@ -101,6 +115,22 @@ impl Value for Instrument {
     }
 }
 
+/// An amount as a string, with all its asset's decimals.
+impl Value for Amount {
+    fn write(self, json: &mut Json) {
+        let text = with_point(&self.units.unsigned_abs().to_string(), self.decimals.into());
+        json.raw(if self.units < 0 { "\"-" } else { "\"" }).raw(&text).raw("\"");
+    }
+}
+
+fn with_point(digits: &str, decimals: usize) -> String {
+    let mut text = format!("{digits:0>width$}", width = decimals + 1);
+    if decimals > 0 {
+        text.insert(text.len() - decimals, '.');
+    }
+    text
+}
+
 /// A positive size as a string, in the notation of Python's `Decimal`: `0.01`, but `1E-8` and `5E+1`.
 impl Value for Decimal {
     fn write(self, json: &mut Json) {
@@ -108,10 +138,7 @@ impl Value for Decimal {
         let magnitude = i32::from(self.exponent) + digits.len() as i32 - 1;
         let is_scientific = self.exponent > 0 || magnitude < -6;
         let decimals = if is_scientific { digits.len() - 1 } else { self.exponent.unsigned_abs().into() };
-        let mut text = format!("{digits:0>width$}", width = decimals + 1);
-        if decimals > 0 {
-            text.insert(text.len() - decimals, '.');
-        }
+        let mut text = with_point(&digits, decimals);
         if is_scientific {
             text += &format!("E{magnitude:+}");
         }

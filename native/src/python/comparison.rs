@@ -20,8 +20,14 @@ pub struct OmissionHandle(Omission);
 #[pymethods]
 impl OmissionHandle {
     #[new]
-    fn new(py: Python<'_>, original: &ReplicaHandle, altered: &ReplicaHandle) -> PyResult<Self> {
-        Ok(Self(Omission::new(original.take(py)?, altered.take(py)?)))
+    fn new(
+        py: Python<'_>,
+        original: &ReplicaHandle,
+        altered: &ReplicaHandle,
+        refusal: Option<(u64, usize, usize)>,
+    ) -> PyResult<Self> {
+        let refusal = refusal.map(|(seq, offset, size)| (seq, offset..offset + size));
+        Ok(Self(Omission::new(original.take(py)?, altered.take(py)?, refusal)))
     }
 
     fn rewrite(&mut self, py: Python<'_>, mut blocks: BufferMut<'_, u8>) -> PyResult<HeaderHash> {

@@ -11,7 +11,9 @@ __all__ = ["Comparison", "Omission"]
 class Omission:
     """Rewrites a log for a replica that skips one command: `dataset/src/omission.rs`. It takes over both replicas."""
 
-    def __new__(cls, original: Replica, altered: Replica) -> Self: ...
+    def __new__(cls, original: Replica, altered: Replica, refusal: tuple[int, int, int] | None) -> Self:
+        """`refusal` is the seq of an omitted transfer, and the offset and size of the field to set to 0."""
+
     def rewrite(self, blocks: Buffer) -> bytes:
         """Rewrite the next blocks in place, and return the hash of the last."""
 

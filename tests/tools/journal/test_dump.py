@@ -60,6 +60,11 @@ def lines_by_python(folder: Path, events: dict[int, list[Event]]) -> list[str]:
                 lines.append(json.dumps({**stamp, "index": block.index, "term": block.term, "body": body}))
                 for event in events.get(frame.seq, ()):
                     fields = {"seq": frame.seq, "event": type(event).__name__, **plain(asdict(event))}
+                    fields |= {
+                        name: f"{fee:f}"
+                        for name in ("fee", "contra_fee")
+                        if (fee := fields.pop(name, None)) is not None
+                    }
                     lines.append(json.dumps(fields, default=str))
     return lines
 
