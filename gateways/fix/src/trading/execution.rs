@@ -10,10 +10,14 @@ use crate::wire::tags::{TEXT, Tag};
 use crate::wire::time::write_time;
 use crate::wire::write::Body;
 use engine::command::TimeInForce;
+use engine::fees::Amount;
 use gateways::decimal::Decimal;
 use messages::liquidity::Liquidity;
 
 pub use crate::trading::version::Version;
+
+/// `CommType` (13) of an amount of money.
+const ABSOLUTE: &[u8] = b"3";
 
 /// The cause of an execution report, from which `ExecType` (150) is derived.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -30,9 +34,11 @@ pub enum ExecKind<'a> {
         price: i64,
         /// The schema's `Liquidity` value.
         liquidity: u8,
+        /// The fee, if the trade is funded.
+        fee: Option<Amount>,
     },
-    /// The trade with this `ExecID` (17) was busted.
-    TradeCancel(&'a [u8]),
+    /// The trade with this `ExecID` (17) and this fee was busted.
+    TradeCancel(&'a [u8], Option<Amount>),
     /// The order was replaced at the client's request.
     Replaced,
     /// The stop order was triggered.
@@ -121,9 +127,13 @@ impl ExecutionReport<'_> {
         }
         body.decimal(AVG_PX, Decimal::average(order.value, order.traded, instrument.tick_size));
         body.field(CL_ORD_ID, self.id);
+        if let Some(commission) = self.cause.commission() {
+            body.decimal(COMMISSION, commission);
+            body.field(COMM_TYPE, ABSOLUTE);
+        }
         body.decimal(CUM_QTY, lots(order.traded));
         body.field(EXEC_ID, self.exec_id);
-        if let ExecKind::TradeCancel(trade) = self.cause {
+        if let ExecKind::TradeCancel(trade, _) = self.cause {
             body.field(EXEC_REF_ID, trade);
         }
         if version == Version::Fix42 {
@@ -134,7 +144,7 @@ impl ExecutionReport<'_> {
                 body.decimal(LAST_PX, price(ticks));
                 body.decimal(LAST_QTY, lots(quantity));
             }
-            ExecKind::TradeCancel(_) => [LAST_PX, LAST_QTY].iter().for_each(|tag| body.number(*tag, 0)),
+            ExecKind::TradeCancel(..) => [LAST_PX, LAST_QTY].iter().for_each(|tag| body.number(*tag, 0)),
             _ => {}
         }
         if order.order_id == 0 {
@@ -207,10 +217,20 @@ impl ExecutionReport<'_> {
 }
 
 impl ExecKind<'_> {
+    /// Returns `Commission` (12). A bust negates that of its trade, so that the reports add up to the fees paid.
+    fn commission(&self) -> Option<Decimal> {
+        let (fee, sign) = match *self {
+            Self::Trade { fee, .. } => (fee?, 1),
+            Self::TradeCancel(_, fee) => (fee?, -1),
+            _ => return None,
+        };
+        Some(Decimal { mantissa: sign * fee.units, exponent: -i32::from(fee.decimals) })
+    }
+
     /// Returns `ExecTransType` (20), which exists only up to FIX 4.2.
     fn exec_trans_type(&self) -> &'static [u8] {
         match self {
-            Self::TradeCancel(_) => b"1",
+            Self::TradeCancel(..) => b"1",
             Self::Status => b"3",
             _ => b"0",
         }
@@ -222,9 +242,9 @@ impl ExecKind<'_> {
             (Self::New, _) => b"0",
             (Self::Rejected(_), _) => b"8",
             (Self::Trade { .. }, Version::Fix42) if order.leaves == 0 => b"2",
-            (Self::Trade { .. } | Self::TradeCancel(_), Version::Fix42) => b"1",
+            (Self::Trade { .. } | Self::TradeCancel(..), Version::Fix42) => b"1",
             (Self::Trade { .. }, _) => b"F",
-            (Self::TradeCancel(_), _) => b"H",
+            (Self::TradeCancel(..), _) => b"H",
             (Self::Replaced, _) => b"5",
             (Self::Triggered, Version::Fix50) => b"L",
             (Self::Restated(_) | Self::Triggered, _) => b"D",

@@ -283,6 +283,7 @@ impl Orders {
         }
         let order = Order {
             state: State::Filled,
+            account: 0, // unknown; that field of a bust holds fee terms
             ord_type: OrdType::Limit as u8,
             time_in_force: TimeInForce::Day as u8,
             leaves: 0,

@@ -18,6 +18,8 @@ pub fn ord_rej_reason(reason: RejectReason, version: Version) -> u8 {
         | RejectReason::ValueAboveMaximum
         | RejectReason::TooManyOpenOrders
         | RejectReason::PositionAboveMaximum
+        | RejectReason::InsufficientFunds
+        | RejectReason::TooManyWallets
         | RejectReason::RateExceeded => 3,
         RejectReason::DuplicateClOrdId => 6,
         RejectReason::OutsidePriceBand | RejectReason::OutsideCollar if version == Version::Fix50 => 16,

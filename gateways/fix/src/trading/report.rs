@@ -214,7 +214,7 @@ impl ReportGenerator {
         let (cause, text) = match kind {
             filled_codec::SBE_TEMPLATE_ID => {
                 let (quantity, price, liquidity) = (event.quantity, event.price, event.liquidity);
-                (ExecKind::Trade { quantity, price, liquidity }, "")
+                (ExecKind::Trade { quantity, price, liquidity, fee: event.fee() }, "")
             }
             reduced_codec::SBE_TEMPLATE_ID => {
                 (ExecKind::Restated(Restated::PartialDecline), reasons::cancel_text(reason))
@@ -223,7 +223,9 @@ impl ReportGenerator {
             replaced_codec::SBE_TEMPLATE_ID => (ExecKind::Replaced, ""),
             triggered_codec::SBE_TEMPLATE_ID => (ExecKind::Triggered, "stop order triggered"),
             refreshed_codec::SBE_TEMPLATE_ID => (ExecKind::Restated(Restated::Other), "display quantity replenished"),
-            trade_busted_codec::SBE_TEMPLATE_ID => (ExecKind::TradeCancel(&self.busted_exec_id), "trade busted"),
+            trade_busted_codec::SBE_TEMPLATE_ID => {
+                (ExecKind::TradeCancel(&self.busted_exec_id, event.fee()), "trade busted")
+            }
             _ => (ExecKind::New, ""),
         };
         let is_requested = kind == cancelled_codec::SBE_TEMPLATE_ID && CANCELS.contains(&template);
@@ -256,7 +258,7 @@ impl ReportGenerator {
     /// Returns the field for the id that both sides of a trade share. An execution report has `TrdMatchID` (880) only
     /// from FIX 5.0 on.
     fn trade_id_tag(&self, cause: ExecKind) -> Option<Tag> {
-        let is_trade = matches!(cause, ExecKind::Trade { .. } | ExecKind::TradeCancel(_));
+        let is_trade = matches!(cause, ExecKind::Trade { .. } | ExecKind::TradeCancel(..));
         match self.version {
             _ if !is_trade || self.format == ReportFormat::BeforeSchema6 => None,
             Version::Fix42 => None,
@@ -323,6 +325,6 @@ fn apply<'a>(
 
 /// Returns true if neither the client nor the order's terms caused the cancel.
 fn is_unsolicited(reason: CancelReason) -> bool {
-    use CancelReason::{Disconnected, KillSwitch, LoggedOff, SelfTrade};
-    [SelfTrade, Disconnected, LoggedOff, KillSwitch].contains(&reason)
+    use CancelReason::{Disconnected, InsufficientFunds, KillSwitch, LoggedOff, SelfTrade};
+    [SelfTrade, Disconnected, LoggedOff, KillSwitch, InsufficientFunds].contains(&reason)
 }
