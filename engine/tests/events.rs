@@ -2,10 +2,12 @@
 
 use engine::command::*;
 use engine::event::*;
-use engine::fees::FillFees;
+use engine::fees::{Amount, FillFees};
 use engine::limits::EVENT_BODY_BYTES_MAX;
 use engine::rows::EventRow;
 use engine::{Recipient, encode, hash};
+use messages::{ReadBuf, filled_codec, message_header_codec::MessageHeaderDecoder, trade_busted_codec};
+use proptest::prelude::*;
 
 const ATTRIBUTES: Attributes = Attributes { self_trade_group: 4, instructions: ExecInst(1), ..Attributes::NONE };
 
@@ -132,6 +134,74 @@ fn events_of_an_older_schema_get_defaults_for_newer_fields() {
     assert_eq!(body(42, &[0; 46]).orig_cl_ord_id, 0);
     assert_eq!(body(43, &[0; 36]).reason, CancelReason::Requested as u8);
     assert_eq!(body(46, &[0; 4]).reason, MassCancelResponse::Completed as u8);
+}
+
+/// Returns the sample fill and bust with these terms. Both are of 60 lots at 585 ticks.
+fn trades(fees: FillFees) -> impl Iterator<Item = Event> {
+    events().into_iter().filter_map(move |event| match event {
+        Event::Filled(fill) => Some(Event::Filled(Fill { fees, ..fill })),
+        Event::TradeBusted(bust) => Some(Event::TradeBusted(TradeBusted { fees, ..bust })),
+        _ => None,
+    })
+}
+
+fn encoded(event: &Event, recipient: Recipient) -> Vec<u8> {
+    let mut body = [0; EVENT_BODY_BYTES_MAX];
+    let length = encode(event, recipient, &mut body);
+    body[..length].to_vec()
+}
+
+/// Returns the mantissa and exponent of the fee that sbe-tool's decoder reads, unless it is absent.
+fn stock_fee(body: &[u8]) -> Option<(i128, i8)> {
+    let header = MessageHeaderDecoder::default().wrap(ReadBuf::new(body), 0);
+    assert_eq!(usize::from(header.block_length()) + 8, body.len());
+    let (low, high, exponent) = if header.template_id() == filled_codec::SBE_TEMPLATE_ID {
+        let fill = filled_codec::FilledDecoder::default().header(header, 0);
+        (fill.fee_low(), fill.fee_high(), fill.fee_exponent())
+    } else {
+        let bust = trade_busted_codec::TradeBustedDecoder::default().header(header, 0);
+        (bust.fee_low(), bust.fee_high(), bust.fee_exponent())
+    };
+    (exponent != i8::MIN).then_some((i128::from(high) << 64 | i128::from(low), exponent))
+}
+
+#[test]
+fn an_unfunded_trade_has_no_fee_fields() {
+    let bodies = trades(FillFees::NONE).map(|event| encoded(&event, Recipient::Owner));
+    assert!(bodies.map(|body| (body.len(), stock_fee(&body))).eq([(62, None), (53, None)]));
+}
+
+#[test]
+fn an_amount_is_displayed_in_whole_assets() {
+    let amounts = [(0, 8), (-5, 18), (1_200, 0), (1_200, 2), (-1_050, 3)];
+    let texts = amounts.map(|(units, decimals)| Amount { units, decimals }.to_string());
+    assert_eq!(texts, ["0", "-0.000000000000000005", "1200", "12", "-1.05"]);
+}
+
+proptest! {
+    #[test]
+    fn each_party_receives_its_exact_fee_and_not_the_other_rate(
+        taker in 0..=100_000, maker in -100_000..=100_000,
+        mantissa in 1..100_000_u32, exponent in 0..=22_u8, decimals in 0..=18_u8,
+    ) {
+        let value = 585 * 60 * i128::from(mantissa) * 10_i128.pow(exponent.into());
+        for event in trades(FillFees::new(taker, maker, mantissa, exponent, decimals)) {
+            for (party, rate) in [(Recipient::Owner, taker), (Recipient::Maker, maker)] {
+                let (body, units) = (encoded(&event, party), value * i128::from(rate) / 1_000_000);
+                prop_assert_eq!(stock_fee(&body), Some((units, -(decimals as i8))));
+                let recorded = EventRow { session: 0, ..EventRow::from_event(&event, 0, 0).for_recipient(party) };
+                prop_assert_eq!(EventRow::from_body(&body), Some(recorded));
+                prop_assert_eq!(recorded.fee(), Some(Amount { units, decimals }));
+                prop_assert_eq!(recorded.fees(), FillFees::new(rate, 0, mantissa, exponent, decimals));
+            }
+        }
+    }
+
+    #[test]
+    fn no_terms_overflow(terms: u64, price: i64, quantity: i64, shift in 0..64) {
+        let fee = FillFees(terms).fee(Recipient::Owner, price >> shift, quantity >> shift);
+        prop_assert!(fee.is_none_or(|fee| fee.to_string().len() <= 41));
+    }
 }
 
 const EXPECTED_HASH: u64 = 0x61bf_6bbe_40bb_2c8a;

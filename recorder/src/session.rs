@@ -104,9 +104,10 @@ impl<G: GatewayState> SessionLedger<G> {
     #[inline(always)]
     fn update(&mut self, event: &EventRow) -> u32 {
         let found = self.orders.find(event.order_id);
-        let account = found.as_ref().map_or(event.account, |(_, order)| order.now.account);
+        let is_fill = u16::from(event.kind) == filled_codec::SBE_TEMPLATE_ID;
+        let fallback = if is_fill { 0 } else { event.account }; // that field of a fill holds fee terms
+        let account = found.as_ref().map_or(fallback, |(_, order)| order.now.account);
         if event.is_two_sided() {
-            let is_fill = u16::from(event.kind) == filled_codec::SBE_TEMPLATE_ID;
             let bought = if (event.side == Side::Buy as u8) == is_fill { event.quantity } else { -event.quantity };
             *self.positions.entry((account, event.instrument)).or_default() += i128::from(bought);
             if let Some(named) = &mut self.named {

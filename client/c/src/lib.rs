@@ -12,6 +12,8 @@ use config::SeriatimConfig;
 use error::{SeriatimStatus, guarded};
 use pointers::{many, many_mut, one, one_mut};
 use seriatim_client::{Client, Command, CommandRow, Error, Event, EventRow};
+use std::ffi::c_char;
+use std::io::Write;
 use std::ptr::null_mut;
 use std::time::Duration;
 
@@ -217,6 +219,32 @@ pub unsafe extern "C" fn seriatim_free(client: *mut SeriatimClient) -> SeriatimS
 pub unsafe extern "C" fn seriatim_trade_id(event: *const EventRow) -> u64 {
     // SAFETY: the pointer is null or valid for its type.
     unsafe { one(event, "event") }.ok().and_then(|row| Event(*row).trade_id()).unwrap_or(0)
+}
+
+/// The fee of a funded fill, or the one that a bust reverses. It is in the quote asset, and negative for a rebate.
+#[repr(C)]
+pub struct SeriatimFee {
+    /// The low half of a 128-bit count of the asset's smallest unit.
+    pub units_low: u64,
+    /// The high half, with the sign.
+    pub units_high: i64,
+    /// Number of decimals of the asset.
+    pub decimals: u8,
+    /// The exact fee in whole assets, such as "-0.25". It ends with NUL.
+    pub text: [c_char; 47],
+}
+
+/// Writes the fee of a funded fill or bust to `*fee`. Returns false, and writes nothing, for other events and for NULL.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seriatim_fee(event: *const EventRow, fee: *mut SeriatimFee) -> bool {
+    // SAFETY: each pointer is null or valid for its type.
+    let (event, out) = unsafe { (one(event, "event"), one_mut(fee, "fee")) };
+    let (Ok(Some(amount)), Ok(out)) = (event.map(EventRow::fee), out) else { return false };
+    let mut text = [0_u8; 47];
+    _ = write!(&mut text[..], "{amount}"); // at most 39 digits, a sign and a point
+    let (units_low, units_high) = (amount.units as u64, (amount.units >> u64::BITS) as i64);
+    *out = SeriatimFee { units_low, units_high, decimals: amount.decimals, text: text.map(|byte| byte as c_char) };
+    true
 }
 
 /// Writes the result of `work` to `out`. Both pointers, which must be null or valid, are checked before it runs.

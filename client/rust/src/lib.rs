@@ -16,6 +16,7 @@ pub use engine::command::{
     Attributes, CancelOrder, ExecInst, ExtendedOrder, MassCancel, NewOrder, Optional, OptionalSide, OrdType,
     ReduceOrder, ReplaceOrder, SelfTradePrevention, Side, TimeInForce,
 };
+pub use engine::fees::Amount;
 pub use engine::rows::{ALL_INSTRUMENTS, CommandRow, EventRow, NO_PRICE};
 pub use event::{Event, EventKind};
 /// The SBE codecs and enums of all messages.
