@@ -441,8 +441,8 @@ class RejectReason(IntEnum):
     # an asset needs a valid name and 0 to 18 decimals that never change, base and quote must differ, and at most
     # 4,096 assets can exist
     INVALID_ASSET = 65
-    # a lot must be whole units of the base asset, and tick size times lot size whole units of the quote asset with
-    # at most five significant digits; neither may exceed the maximum supply
+    # a lot must be whole base units, and tick size times lot size whole quote units of at most five significant
+    # digits, each within the maximum supply
     INEXACT_SIZES = 66
     # fees need a funded instrument or an owner, rates within a cap of at most 10%, and a taker rate of at least 0;
     # at most 65,536 owners' rates can be set

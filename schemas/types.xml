@@ -226,7 +226,7 @@
         <validValue name="InsufficientFunds" description="insufficient funds; reduce the size, cancel open orders or deposit more">63</validValue>
         <validValue name="UnknownAsset" description="the asset is not defined; check its name, or define it first">64</validValue>
         <validValue name="InvalidAsset" description="an asset needs a valid name and 0 to 18 decimals that never change, base and quote must differ, and at most 4,096 assets can exist">65</validValue>
-        <validValue name="InexactSizes" description="a lot must be whole units of the base asset, and tick size times lot size whole units of the quote asset with at most five significant digits; neither may exceed the maximum supply">66</validValue>
+        <validValue name="InexactSizes" description="a lot must be whole base units, and tick size times lot size whole quote units of at most five significant digits, each within the maximum supply">66</validValue>
         <validValue name="InvalidFees" description="fees need a funded instrument or an owner, rates within a cap of at most 10%, and a taker rate of at least 0; at most 65,536 owners' rates can be set">67</validValue>
         <validValue name="InstrumentHasOrders" description="an instrument with live orders cannot be funded or change its fee cap; cancel its orders first">68</validValue>
         <validValue name="InvalidOwner" description="the owner's name or account is not valid, or the transfer names the same wallet twice">69</validValue>

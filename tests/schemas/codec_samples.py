@@ -34,6 +34,9 @@ _ATTRIBUTES: dict[str, Any] = {
     "instructions": bus.ExecInst.POST_ONLY,
     "self_trade_prevention": bus.SelfTradePrevention.DECREMENT,
 }
+_FEE: dict[str, Any] = {"fee_low": 2**64 - 5, "fee_high": -1, "fee_exponent": -8, "fee_terms": 1 << 46}
+_AMOUNT = bus.Amount(low=2**64 - 1, high=5, exponent=-18)
+_TRANSFER: dict[str, Any] = {"source": "bank", "number": 4, "owner": "desk", "asset": "BTC", "account": 7}
 
 SAMPLES: list[Message] = [
     bus.Command(number=42, acked_through=40, session=9, session_epoch=2, crc=0xDEADBEEF, body_length=43),
@@ -179,6 +182,7 @@ SAMPLES: list[Message] = [
         side=bus.Side.BUY,
         liquidity=bus.Liquidity.AUCTION,
         trade_id=2**64 - 2,
+        **_FEE,
     ),
     bus.Reduced(
         order_id=3, cl_ord_id=11, reduce_qty=30, leaves_qty=10, instrument=7, reason=bus.CancelReason.SELF_TRADE
@@ -218,7 +222,7 @@ SAMPLES: list[Message] = [
     bus.Uncrossed(instrument=7, price=5_859_400, volume=1_000),
     bus.Administered(ref_template=61, id=7),
     bus.TradeBusted(
-        trade_id=8, order_id=3, cl_ord_id=11, last_px=5_859_400, last_qty=60, instrument=7, side=bus.Side.SELL
+        trade_id=8, order_id=3, cl_ord_id=11, last_px=5_859_400, last_qty=60, instrument=7, side=bus.Side.SELL, **_FEE
     ),
     bus.EventsMissed(count=12, reason=bus.MissedReason.NO_RECORDER),
     bus.DefineInstrument(**_INSTRUMENT),
@@ -359,6 +363,25 @@ SAMPLES: list[Message] = [
         stranded_hosts=2,
         impaired=bus.Boolean.TRUE,
     ),
+    bus.DefineAsset(asset="BTC", decimals=8),
+    bus.DefineFundedInstrument(
+        **_INSTRUMENT, base_asset="BTC", quote_asset="USD", maker_fee=-1, taker_fee=2, fee_cap=3
+    ),
+    bus.SetFees(maker_fee=-1, owner="desk", has_owner=bus.Boolean.TRUE),
+    bus.Deposit(**_TRANSFER, amount=_AMOUNT),
+    bus.Withdraw(**_TRANSFER, amount=_AMOUNT),
+    bus.SettleWithdrawal(source="bank", number=5, withdrawal=4, paid=bus.Boolean.TRUE),
+    bus.Transfer(**_TRANSFER, to_owner="bank", to_account=8, amount=_AMOUNT),
+    bus.FundsRequest(
+        correlation_id=99,
+        session=9,
+        proof=HASH,
+        user="bank",
+        on_behalf_of="desk",
+        tenant=NAME,
+        all_owners=bus.Boolean.TRUE,
+    ),
+    bus.FundsChunk(bytes_left=3, crc=7),
 ]
 
 

@@ -41,7 +41,8 @@ struct Vector {
 macro_rules! vector {
     (@set $message:ident, $field:ident, $value:expr) => { $message.$field($value); };
     (@set $message:ident, $field:ident ($setter:ident), $value:expr) => { $message.$setter($value); };
-    ($codec:ident::$name:ident, $encoder:ident, $decoder:ident, { $($field:ident $(($setter:ident))? : $value:expr),* $(,)? }) => {
+    ($codec:ident::$name:ident, $encoder:ident, $decoder:ident, { $($field:ident $(($setter:ident))? : $value:expr),* $(,)? }
+     $(, amount: $amount:expr)?) => {
         Vector {
             name: stringify!($name),
             encode: || {
@@ -49,6 +50,9 @@ macro_rules! vector {
                 #[allow(unused_mut)]
                 let mut message = seriatim::$codec::$encoder::default().wrap(WriteBuf::new(&mut bytes), HEADER_BYTES);
                 $(vector!(@set message, $field $(($setter))?, $value);)*
+                $(let mut amount = message.amount_encoder();
+                amount.low($amount.0).high($amount.1).exponent($amount.2);
+                message = amount.parent().unwrap();)?
                 let length = HEADER_BYTES + message.encoded_length();
                 message.header(0);
                 bytes.truncate(length);
@@ -63,6 +67,8 @@ macro_rules! vector {
                     format!("{:?}", message.$field()), format!("{:?}", $value),
                     "{}.{}", stringify!($name), stringify!($field)
                 );)*
+                $(let amount = message.amount_decoder();
+                assert_eq!((amount.low(), amount.high(), amount.exponent()), $amount);)?
             },
         }
     };
@@ -77,13 +83,13 @@ mod publish;
 
 /// Builds the vector of `DefineInstrument` or `InstrumentDefined`, which have the same fields.
 macro_rules! instrument_vector {
-    ($codec:ident::$name:ident, $encoder:ident, $decoder:ident $(, $field:ident: $value:expr)?) => {
+    ($codec:ident::$name:ident, $encoder:ident, $decoder:ident $(, $field:ident: $value:expr)*) => {
         Vector {
             name: stringify!($name),
             encode: || {
                 let mut bytes = vec![0_u8; BYTES_MAX];
                 let mut message = seriatim::$codec::$encoder::default().wrap(WriteBuf::new(&mut bytes), HEADER_BYTES);
-                message.instrument(7)$(.$field($value))?.symbol_zero_padded(b"AAPL");
+                message.instrument(7)$(.$field($value))*.symbol_zero_padded(b"AAPL");
                 let mut tick_size = message.tick_size_encoder();
                 tick_size.mantissa(5).exponent(-3);
                 let mut lot_size = tick_size.parent().unwrap().lot_size_encoder();
@@ -98,7 +104,7 @@ macro_rules! instrument_vector {
                 let header = MessageHeaderDecoder::default().wrap(ReadBuf::new(bytes), 0);
                 let message = seriatim::$codec::$decoder::default().header(header, 0);
                 assert_eq!(message.instrument(), 7);
-                $(assert_eq!(message.$field(), $value);)?
+                $(assert_eq!(format!("{:?}", message.$field()), format!("{:?}", $value));)*
                 assert_eq!(&message.symbol(), b"AAPL\0\0\0\0\0\0\0\0\0\0\0\0");
                 let tick_size = message.tick_size_decoder();
                 assert_eq!((tick_size.mantissa(), tick_size.exponent()), (5, -3));
@@ -108,6 +114,9 @@ macro_rules! instrument_vector {
         }
     };
 }
+
+#[path = "parts/funds.rs"]
+mod funds;
 
 fn encode_connect() -> Vec<u8> {
     let mut bytes = vec![0_u8; BYTES_MAX];
@@ -266,6 +275,7 @@ fn events() -> Vec<Vector> {
         vector!(filled_codec::Filled, FilledEncoder, FilledDecoder, {
             order_id: 3, cl_ord_id: 11, last_px: 5_859_400, last_qty: 60, leaves_qty: 40, instrument: 7,
             side: Side::Buy, liquidity: Liquidity::Auction, trade_id: u64::MAX - 1,
+            fee_low: u64::MAX - 4, fee_high: -1, fee_exponent: -8, fee_terms: 1_u64 << 46,
         }),
         vector!(reduced_codec::Reduced, ReducedEncoder, ReducedDecoder, {
             order_id: 3, cl_ord_id: 11, reduce_qty: 30, leaves_qty: 10, instrument: 7,
@@ -317,6 +327,7 @@ fn events() -> Vec<Vector> {
         vector!(administered_codec::Administered, AdministeredEncoder, AdministeredDecoder, { ref_template: 61, id: 7 }),
         vector!(trade_busted_codec::TradeBusted, TradeBustedEncoder, TradeBustedDecoder, {
             trade_id: 8, order_id: 3, cl_ord_id: 11, last_px: 5_859_400, last_qty: 60, instrument: 7, side: Side::Sell,
+            fee_low: u64::MAX - 4, fee_high: -1, fee_exponent: -8, fee_terms: 1_u64 << 46,
         }),
         vector!(events_missed_codec::EventsMissed, EventsMissedEncoder, EventsMissedDecoder, {
             count: 12_u64, reason: MissedReason::NoRecorder,
@@ -449,7 +460,7 @@ fn from_hex(text: &str) -> Vec<u8> {
 
 fn main() {
     let bus = [bus_headers(), order_entry(), sessions(), events(), administration(), calendars(), follow_protocol()];
-    let vectors: Vec<Vector> = bus.into_iter().flatten().chain(market::market()).chain(cluster::cluster()).collect();
+    let vectors: Vec<Vector> = bus.into_iter().chain([market::market(), cluster::cluster(), funds::funds()]).flatten().collect();
     if std::env::args().nth(1).as_deref() != Some("check") {
         for vector in &vectors {
             let hex: String = (vector.encode)().iter().map(|byte| format!("{byte:02x}")).collect();

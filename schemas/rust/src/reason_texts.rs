@@ -65,7 +65,7 @@ pub fn reject_text(reason: RejectReason) -> &'static str {
         RejectReason::InsufficientFunds => "insufficient funds; reduce the size, cancel open orders or deposit more",
         RejectReason::UnknownAsset => "the asset is not defined; check its name, or define it first",
         RejectReason::InvalidAsset => "an asset needs a valid name and 0 to 18 decimals that never change, base and quote must differ, and at most 4,096 assets can exist",
-        RejectReason::InexactSizes => "a lot must be whole units of the base asset, and tick size times lot size whole units of the quote asset with at most five significant digits; neither may exceed the maximum supply",
+        RejectReason::InexactSizes => "a lot must be whole base units, and tick size times lot size whole quote units of at most five significant digits, each within the maximum supply",
         RejectReason::InvalidFees => "fees need a funded instrument or an owner, rates within a cap of at most 10%, and a taker rate of at least 0; at most 65,536 owners' rates can be set",
         RejectReason::InstrumentHasOrders => "an instrument with live orders cannot be funded or change its fee cap; cancel its orders first",
         RejectReason::InvalidOwner => "the owner's name or account is not valid, or the transfer names the same wallet twice",

@@ -1,0 +1,40 @@
+//! The test vectors of funds.
+
+use super::*;
+
+const BTC: &[u8; 16] = b"BTC\0\0\0\0\0\0\0\0\0\0\0\0\0";
+const USD: &[u8; 16] = b"USD\0\0\0\0\0\0\0\0\0\0\0\0\0";
+const BANK: &[u8; 16] = b"bank\0\0\0\0\0\0\0\0\0\0\0\0";
+const DESK: &[u8; 16] = b"desk\0\0\0\0\0\0\0\0\0\0\0\0";
+const AMOUNT: (u64, i64, i8) = (u64::MAX, 5, -18);
+
+pub fn funds() -> Vec<Vector> {
+    vec![
+        vector!(define_asset_codec::DefineAsset, DefineAssetEncoder, DefineAssetDecoder, { asset: BTC, decimals: 8 }),
+        instrument_vector!(
+            define_funded_instrument_codec::DefineFundedInstrument, DefineFundedInstrumentEncoder,
+            DefineFundedInstrumentDecoder, base_asset: BTC, quote_asset: USD, maker_fee: -1, taker_fee: 2, fee_cap: 3
+        ),
+        vector!(set_fees_codec::SetFees, SetFeesEncoder, SetFeesDecoder, {
+            instrument(instrument_opt): None::<u32>, maker_fee(maker_fee_opt): Some(-1),
+            taker_fee(taker_fee_opt): None::<i32>, owner: DESK, has_owner: Boolean::True,
+        }),
+        vector!(deposit_codec::Deposit, DepositEncoder, DepositDecoder, {
+            source: BANK, number: 4, owner: DESK, asset: BTC, account: 7,
+        }, amount: AMOUNT),
+        vector!(withdraw_codec::Withdraw, WithdrawEncoder, WithdrawDecoder, {
+            source: BANK, number: 4, owner: DESK, asset: BTC, account: 7,
+        }, amount: AMOUNT),
+        vector!(settle_withdrawal_codec::SettleWithdrawal, SettleWithdrawalEncoder, SettleWithdrawalDecoder, {
+            source: BANK, number: 5, withdrawal: 4, paid: Boolean::True,
+        }),
+        vector!(transfer_codec::Transfer, TransferEncoder, TransferDecoder, {
+            source: BANK, number: 4, owner: DESK, to_owner: BANK, asset: BTC, account: 7, to_account: 8,
+        }, amount: AMOUNT),
+        vector!(funds_request_codec::FundsRequest, FundsRequestEncoder, FundsRequestDecoder, {
+            correlation_id: 99, session: 9, proof: &HASH, user: BANK, on_behalf_of: DESK, tenant: &NAME,
+            all_owners: Boolean::True,
+        }),
+        vector!(funds_chunk_codec::FundsChunk, FundsChunkEncoder, FundsChunkDecoder, { bytes_left: 3, crc: 7 }),
+    ]
+}
