@@ -33,7 +33,7 @@ pub use protocol::encode::encode;
 pub use protocol::order_body::encode_order_command;
 pub use protocol::recipients::Recipient;
 pub use protocol::trailer::trailer;
-pub use protocol::{command, event, fees, hash, message, rows};
+pub use protocol::{command, downgrade, event, fees, hash, message, rows};
 pub use queue::{QueuePosition, QueuedOrder};
 pub use recent_trades::RecentTrade;
 pub use venue::life_cycles::ListingStatus;

@@ -7,6 +7,7 @@ pub mod command;
 pub mod command_fields;
 pub mod command_row;
 pub mod decode;
+pub mod downgrade;
 pub mod encode;
 pub mod event;
 pub mod event_body_row;

@@ -20,6 +20,8 @@ INGRESS_BYTES_MAX = 64 << 10
 """Size of the largest message that a node or a recorder accepts."""
 RESPONSE_BUFFER_BYTES = 2 << 20
 """Buffer size for the responses of one poll. A recorder's largest message is 1 MiB."""
+SCHEMA_VERSION_BYTES = slice(6, 8)
+"""The version in an SBE header. That of the client's Connect decides which reasons the node sends."""
 
 Authentication = Logon | Request
 """The messages that name a user and authenticate it to the venue."""
@@ -137,7 +139,9 @@ class VenueConnection:
             # Responses come to the gateway, whichever channel the client names.
             connect = read_connect(message)
             self._streams.correlation_id = connect.correlation_id
-            message = self._streams.connect(connect.protocol_version)
+            rewritten = bytearray(self._streams.connect(connect.protocol_version))
+            rewritten[SCHEMA_VERSION_BYTES] = message[SCHEMA_VERSION_BYTES]
+            message = bytes(rewritten)
         is_sent = self._streams.offer(message)
         self._counts["messages in"] += is_sent
         return is_sent

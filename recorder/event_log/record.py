@@ -11,6 +11,7 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from seriatim._common.pickles import loads_older_pickles
+from seriatim._core import engine as native
 from seriatim.engine import EVENT, LISTING, TERMS, Event, EventArray, Instrument, events_of, instrument_of
 from seriatim.engine.terms import as_listings
 from seriatim.journal.errors import EventLogDamaged
@@ -131,14 +132,22 @@ class Record:
         """A copy of this record with different events."""
         return replace(self, events=events)
 
-    def pieces(self, rows_max: int) -> list[bytes]:
+    def pieces(self, rows_max: int, schema_version: int = SCHEMA.version) -> list[bytes]:
         """The record as messages of at most `rows_max` rows each, the last of which has `rows_left` 0."""
-        rows, messages = self.events.rows, []
+        rows, messages = rows_for_peer(self.events.rows, schema_version), []
         for start in range(0, max(len(rows), 1), rows_max):
             part = rows[start : start + rows_max]
             rows_left = len(rows) - start - len(part)
             messages.append(encode_record(self, part, self.events.listings, rows_left=rows_left))
         return messages
+
+
+def rows_for_peer(rows: np.ndarray, schema_version: int) -> np.ndarray:
+    """Return EVENT rows with only the reasons and fields that a peer of this schema version knows."""
+    if schema_version < SCHEMA.version:
+        rows = rows.copy()
+        native.downgrade_events(rows, schema_version)
+    return rows
 
 
 def encode_record(place: Any, rows: np.ndarray, terms: np.ndarray, *, rows_left: int = 0) -> bytes:

@@ -29,6 +29,7 @@ from seriatim.recorder.follow.journal_history import JournalHistory
 from seriatim.recorder.follow.live_log import LiveLog
 from seriatim.recorder.follow.ring import Ring, RingWakeup
 from seriatim.recorder.replica import RecordingReplica
+from seriatim.schemas import SCHEMA
 from seriatim.sequencer.recovery.overrides import OverrideWatcher
 from seriatim.sequencer.recovery.snapshot_store import replica_for_full_replay, restore_replica
 from seriatim.sequencer.replica import Replica
@@ -314,8 +315,11 @@ class LogSource:
         owned: bool = False,
         attributed: bool = False,
         with_messages: bool = False,
+        schema_version: int = SCHEMA.version,
     ) -> None:
         self.next_seq, self.next_index = from_seq, from_index
+        self._schema_version = schema_version
+        """That of the peer which gets the `messages`."""
         self._log, self._live = log, LiveLog(log, attributed=attributed, with_messages=with_messages)
         self.read_position: LogPosition | None = None
         self._owns_log = owned
@@ -379,7 +383,8 @@ class LogSource:
         if (found := self._next_record()) is None:
             return []
         record, events = found[0].with_events(found[1]), found[1]
-        return split_marked(MARK, events.attribution, rows_max * events.rows.itemsize) + record.pieces(rows_max)
+        attribution = split_marked(MARK, events.attribution, rows_max * events.rows.itemsize)
+        return attribution + record.pieces(rows_max, self._schema_version)
 
     def pause(self) -> None:
         """Do nothing: all results are copies."""

@@ -23,7 +23,7 @@ from seriatim.recorder.follow.sources import JournalSource, LogSource, ServedSou
 from seriatim.recorder.replay.bus_source import BusSource, Subscriber
 from seriatim.recorder.replay.context import RecorderContext
 from seriatim.recorder.replay.response import Response
-from seriatim.schemas import FollowContent, FollowEnd, FollowEnded, FollowPosition, FollowRequest
+from seriatim.schemas import SCHEMA, FollowContent, FollowEnd, FollowEnded, FollowPosition, FollowRequest
 from seriatim.sequencer.replica import native_name
 from seriatim.sequencer.service.quota import SendQuota
 
@@ -58,6 +58,7 @@ class Subscription(NamedTuple):
     wants_attribution: bool
     wants_commands: bool
     selection: Selection | None
+    schema_version: int = SCHEMA.version
 
 
 class ReplaySession:
@@ -156,6 +157,7 @@ class ReplaySession:
         after = LogPosition("", last_seq, request.epoch, request.time) if request.epoch else None
         self._journal, self._event_log, self._is_attributed = journal, event_log, attributed
         self._wants_events = request.content is FollowContent.EVENTS
+        self._schema_version = request.acting_version
         time_ns = 0 if self.subscriber is None else self.subscriber.wanted.from_time_ns
         self._open_source(request.from_seq, request.from_index, after, time_ns)
 
@@ -167,7 +169,14 @@ class ReplaySession:
                 self._source = BusSource(self._event_log, seq, index, after, self.subscriber)
             elif self._wants_events:
                 _check_in_journal(self._journal, after)
-                self._source = LogSource(self._event_log, seq, index, after, attributed=self._is_attributed)
+                self._source = LogSource(
+                    self._event_log,
+                    seq,
+                    index,
+                    after,
+                    attributed=self._is_attributed,
+                    schema_version=self._schema_version,
+                )
             else:
                 self._source = JournalSource(self._journal, seq, after)
         except READ_ERRORS as error:
@@ -184,7 +193,15 @@ class ReplaySession:
             return
         self._live_retry_at = time.monotonic() + LIVE_RETRY_S
         if self.subscriber is None:
-            wanted = Subscription(native_name(self.user), has_key, self._wants_events, self._is_attributed, False, None)
+            wanted = Subscription(
+                native_name(self.user),
+                has_key,
+                self._wants_events,
+                self._is_attributed,
+                False,
+                None,
+                self._schema_version,
+            )
         else:
             wanted = Subscription(native_name(self.user), has_key, True, True, True, self.subscriber.selection())
         with context.follower.paused():

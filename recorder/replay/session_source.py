@@ -8,6 +8,7 @@ from seriatim.journal import HistoryTruncated
 from seriatim.journal.format.block import crc32c
 from seriatim.recorder.event_log import EventLog, SessionEventBatch
 from seriatim.recorder.event_log.reader import READ_BATCH_BYTES
+from seriatim.recorder.event_log.record import rows_for_peer
 from seriatim.recorder.replay.response import Response
 from seriatim.schemas import Boolean, EventsRequest, FollowEnd, SessionEvents
 from seriatim.sequencer.replica import Replica
@@ -62,6 +63,7 @@ class SessionSource(SessionResponse):
         """The client's epoch, until its last event is verified against the log; then 0."""
         self._next_event, self._to_event = request.from_event, request.to_event
         self._with_commands = request.commands is Boolean.TRUE
+        self._schema_version = request.acting_version
         self._known_event = self._known_seq = 0
         """The session had at least this many events after this seq."""
 
@@ -121,7 +123,7 @@ class SessionSource(SessionResponse):
 
     def _message(self, batch: SessionEventBatch) -> bytes:
         commands = batch.commands if self._with_commands else b""
-        data = batch.rows.tobytes() + commands
+        data = rows_for_peer(batch.rows, self._schema_version).tobytes() + commands
         header = SessionEvents(
             first_event=batch.first_event,
             session=self._session,

@@ -86,6 +86,11 @@ impl Outbox {
         self.waker.expects_new_subscribers = true;
     }
 
+    /// Adapts events to the receiver's schema version.
+    pub fn set_schema_version(&mut self, version: u16) {
+        self.frames.schema_version = version;
+    }
+
     /// Makes the next frame start a new Aeron message.
     pub fn end_message(&mut self) {
         self.frames.end_message();

@@ -2,10 +2,13 @@
 //! goes out at once. Events of a long frame are encoded when they reach the front of the queue.
 
 use crate::client::FrameOutput;
-use crate::egress::envelope::COPY_BYTES_MAX;
+use crate::client::egress_frames::EgressFrame;
+use crate::egress::envelope::{COPY_BYTES_MAX, EVENT_HEADER_BYTES};
 use crate::egress::long_frame::{LongFrame, PendingEvent, PendingEvents};
 use crate::limits::FRAME_ALIGNMENT;
 use crate::log::frame::aligned;
+use engine::downgrade::downgrade_body;
+use messages::SBE_SCHEMA_VERSION;
 use std::collections::VecDeque;
 use std::rc::Rc;
 
@@ -17,6 +20,10 @@ pub struct Outbox {
     /// The message being filled; it follows all queued ones.
     open: Message,
     spare: Vec<Message>,
+    /// The receiver's schema version. It gets only the reasons that this version has.
+    pub schema_version: u16,
+    /// Number of bytes of the first message that are adapted to that version.
+    downgraded_bytes: usize,
 }
 
 enum Queued {
@@ -34,7 +41,15 @@ struct Message {
 impl Outbox {
     /// Creates an outbox that fills messages up to `message_bytes_max`.
     pub fn new(message_bytes_max: usize) -> Self {
-        Self { message_bytes_max, queue: VecDeque::new(), queued_bytes: 0, open: Message::default(), spare: Vec::new() }
+        Self {
+            message_bytes_max,
+            queue: VecDeque::new(),
+            queued_bytes: 0,
+            open: Message::default(),
+            spare: Vec::new(),
+            schema_version: SBE_SCHEMA_VERSION,
+            downgraded_bytes: 0,
+        }
     }
 
     /// Makes the next frame start a new message.
@@ -60,17 +75,23 @@ impl Outbox {
 
     /// Returns the next message to send, if it is already encoded.
     #[inline]
-    pub fn first(&self) -> Option<&[u8]> {
-        match self.queue.front() {
-            Some(Queued::Message(message)) => Some(&message.bytes[..message.length]),
-            None if self.open.length > 0 => Some(&self.open.bytes[..self.open.length]),
-            _ => None,
+    pub fn first(&mut self) -> Option<&[u8]> {
+        let message = match self.queue.front_mut() {
+            Some(Queued::Message(message)) => &mut message.bytes[..message.length],
+            None if self.open.length > 0 => &mut self.open.bytes[..self.open.length],
+            _ => return None,
+        };
+        if self.schema_version < SBE_SCHEMA_VERSION {
+            let start = std::mem::replace(&mut self.downgraded_bytes, message.len());
+            downgrade_frames(&mut message[start..], self.schema_version);
         }
+        Some(message)
     }
 
     /// Removes the first message after it has been sent.
     #[inline]
     pub fn sent(&mut self) {
+        self.downgraded_bytes = 0;
         if let Some(Queued::Message(mut message)) = self.queue.pop_front() {
             self.queued_bytes -= message.length;
             if message.bytes.len() > self.message_bytes_max {
@@ -161,6 +182,19 @@ impl Message {
     #[inline(always)]
     fn space(&mut self, bytes_max: usize) -> Option<&mut [u8]> {
         self.bytes.get_mut(self.length..self.length.wrapping_add(bytes_max + FRAME_ALIGNMENT))
+    }
+}
+
+/// Adapts the events among these frames to an earlier schema version. Every path to a client ends here, so the encoders
+/// need not know their receiver.
+#[inline(never)]
+fn downgrade_frames(frames: &mut [u8], version: u16) {
+    let mut start = 0;
+    while let Some((kind, length)) = frames.get(start..).and_then(EgressFrame::read) {
+        if let EgressFrame::Session(_) = kind {
+            downgrade_body(&mut frames[start + EVENT_HEADER_BYTES..start + length], version);
+        }
+        start += aligned(length);
     }
 }
 

@@ -342,7 +342,8 @@ pub(super) fn read_connect(message: &[u8]) -> Option<Connect<'_>> {
     let fields = connect_codec::ConnectDecoder::default().wrap(ReadBuf::new(message), MESSAGE_HEADER_BYTES, 0, 0);
     let is_supported_version = fields.protocol_version() == PROTOCOL_VERSION;
     let (stream_id, correlation_id) = (fields.response_stream(), fields.correlation_id());
-    Some(Connect { channel, stream_id, correlation_id, is_supported_version, redirect: None })
+    let schema_version = MessageHeader::read(message)?.version;
+    Some(Connect { channel, stream_id, correlation_id, is_supported_version, schema_version, redirect: None })
 }
 
 /// Decodes the root block of a `Logon` message.

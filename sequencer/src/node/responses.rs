@@ -38,6 +38,8 @@ pub struct Connect<'a> {
     pub correlation_id: u64,
     /// True if the client uses this node's protocol version.
     pub is_supported_version: bool,
+    /// The client's schema version.
+    pub schema_version: u16,
     /// Set by a member that is not the leader: the leader's id, or 0. A `NotLeader` refusal then precedes the greeting.
     pub redirect: Option<u64>,
 }

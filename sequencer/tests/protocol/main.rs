@@ -16,6 +16,7 @@ mod in_flight;
 mod long_frames;
 mod moved_logons;
 mod names;
+mod older_clients;
 mod overrides;
 mod ownership;
 mod packing;

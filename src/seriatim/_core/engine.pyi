@@ -3,7 +3,7 @@ from typing import Any, Self, final
 from numpy.typing import NDArray
 from typing_extensions import Buffer
 
-__all__ = ["LOGIC_VERSION", "Engine", "apply_to_order_states", "encode_command", "measure_clock"]
+__all__ = ["LOGIC_VERSION", "Engine", "apply_to_order_states", "downgrade_events", "encode_command", "measure_clock"]
 
 LOGIC_VERSION: int
 
@@ -62,6 +62,9 @@ def encode_command(row: Buffer | NDArray[Any]) -> bytes:
 
 def apply_to_order_states(states: NDArray[Any], events: NDArray[Any]) -> None:
     """Apply `EVENT` rows to `ORDER_STATE` rows, which are sorted by order id. Raises `EngineError`."""
+
+def downgrade_events(events: NDArray[Any], schema_version: int) -> None:
+    """Adapt `EVENT` rows to a peer of this schema version, in place."""
 
 def measure_clock(each_ns: NDArray[Any]) -> None:
     """Fill a uint32 array with timings of no work, to measure the clock's overhead in a per-command timing."""

@@ -51,6 +51,11 @@ pub mod engine {
     }
 
     #[pyfunction]
+    fn downgrade_events(mut events: BufferMut<'_, EventRow>, schema_version: u16) {
+        events.iter_mut().for_each(|row| *row = engine::downgrade::downgrade_row(row, schema_version));
+    }
+
+    #[pyfunction]
     fn measure_clock(mut each_ns: BufferMut<'_, u32>) {
         each_ns.fill_with(|| duration_ns(|| ()));
     }

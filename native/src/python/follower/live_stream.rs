@@ -10,7 +10,9 @@ use crate::python::bus::SelectionHandle;
 use crate::python::call::lock;
 use crate::python::replica::has_users;
 use crate::python::tls::tls::Tunnel;
+use engine::downgrade::downgrade_row;
 use engine::rows::EventRow;
+use messages::SBE_SCHEMA_VERSION;
 use pyo3::prelude::*;
 use sequencer::log::block::{SealedBlock, split};
 use sequencer::replica::Replica;
@@ -45,6 +47,7 @@ struct Subscription {
     wants_attribution: bool,
     wants_commands: bool,
     selection: Option<Py<SelectionHandle>>,
+    schema_version: u16,
 }
 
 struct Stream {
@@ -60,6 +63,8 @@ struct Stream {
     checked_sessions: u32,
     message: Vec<u8>,
     excerpt: Excerpt,
+    /// A run's rows, for a follower of an earlier schema version.
+    downgraded: Vec<EventRow>,
     /// The runs since the last record, none of which had a selected message. The next record covers them.
     skipped: Option<Span>,
 }
@@ -97,7 +102,14 @@ impl Stream {
             self.write_marked(ATTRIBUTION_MARK, run.attribution);
         }
         self.write_marked(COMMANDS_MARK, commands);
-        if run.rows.len() <= PIECE_ROWS {
+        let version = self.subscription.schema_version;
+        if version < SBE_SCHEMA_VERSION {
+            let mut rows = std::mem::take(&mut self.downgraded);
+            rows.clear();
+            rows.extend(run.rows.iter().map(|row| downgrade_row(row, version)));
+            self.write_pieces(run.span, &rows, run.terms);
+            self.downgraded = rows;
+        } else if run.rows.len() <= PIECE_ROWS {
             self.write(run.record);
         } else {
             self.write_pieces(run.span, run.rows, run.terms);
@@ -201,6 +213,7 @@ impl LiveStream {
             checked_sessions: 0,
             message: Vec::new(),
             excerpt: Excerpt::default(),
+            downgraded: Vec::new(),
             skipped: None,
         })))
     }

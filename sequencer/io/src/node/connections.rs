@@ -208,7 +208,14 @@ impl Connections {
         connection.tunnel = Some(Rc::clone(&tunnel));
         let tunnel = tunnel.borrow();
         let (channel, stream_id) = tunnel.response_stream();
-        let request = Connect { channel, stream_id, correlation_id: 0, is_supported_version: true, redirect: None };
+        let request = Connect {
+            channel,
+            stream_id,
+            correlation_id: 0,
+            is_supported_version: true,
+            schema_version: 0,
+            redirect: None,
+        };
         self.refused += u64::from(!self.request_if_allowed(id, &request));
     }
 
@@ -361,6 +368,7 @@ impl Connections {
         publication: Publication,
         request: &StreamRequest,
     ) {
+        outbox.set_schema_version(request.schema_version);
         self.nonce_count += 1;
         let seed = Sha256::new_with_prefix(self.nonce_seed);
         let nonce: [u8; 32] = seed.chain_update(self.nonce_count.to_le_bytes()).finalize().into();

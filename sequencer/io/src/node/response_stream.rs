@@ -17,6 +17,8 @@ pub struct StreamRequest {
     pub correlation_id: u64,
     /// True if the client uses this node's protocol version.
     pub is_supported_version: bool,
+    /// The client's schema version.
+    pub schema_version: u16,
     /// Set if this member is not the leader: the leader's id, or 0 if that is unknown.
     pub redirect: Option<u64>,
 }
@@ -24,9 +26,9 @@ pub struct StreamRequest {
 impl StreamRequest {
     /// Returns `None` if the channel contains a NUL.
     pub fn new(connect: &Connect) -> Option<Self> {
-        let Connect { stream_id, correlation_id, is_supported_version, redirect, .. } = *connect;
+        let Connect { stream_id, correlation_id, is_supported_version, schema_version, redirect, .. } = *connect;
         let channel = CString::new(connect.channel).ok()?;
-        Some(Self { channel, stream_id, correlation_id, is_supported_version, redirect })
+        Some(Self { channel, stream_id, correlation_id, is_supported_version, schema_version, redirect })
     }
 
     /// Returns true if both requests name the same channel and stream id.
