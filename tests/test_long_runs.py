@@ -12,6 +12,7 @@ pytestmark = [pytest.mark.soak, pytest.mark.timeout(3_600)]
 
 ROOT = Path(__file__).parents[1]
 RUNS = {
+    "funds": "tests.engine.soak --funded --steps 200000 --file build/funds-difference.txt",
     "engines": "tests.engine.soak --steps 200000 --file build/difference.txt",
     "simulated node": "seriatim sim --seeds 2000",
     "simulated cluster": "seriatim sim --nodes 3 --seeds 2000",

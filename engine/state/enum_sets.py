@@ -1,6 +1,7 @@
 """Sets of enum values that the matching rules refer to."""
 
 from enum import IntEnum
+from functools import lru_cache
 
 from seriatim.schemas import OrdType, TimeInForce, TradingPhase
 
@@ -22,6 +23,7 @@ OLD_TIMES_IN_FORCE = {TimeInForce.GOOD_TILL_CANCEL, TimeInForce.IMMEDIATE_OR_CAN
 """The order types and times in force of logic versions 1 and 2."""
 
 
+@lru_cache(maxsize=256)
 def is_member(value: int, enum: type[IntEnum]) -> bool:
     """Return True if the value is a member of the enum."""
     return value in set(enum)

@@ -3,8 +3,10 @@
 from decimal import Decimal
 from typing import Any
 
-from seriatim.engine import Engine
+from seriatim.engine import Engine, Event
 from seriatim.engine.reference import ReferenceEngine
+from seriatim.engine.reference.funds_digests import funds_digest
+from seriatim.engine.reference.snapshot import funds
 from seriatim.engine.state.engine_state import EngineState
 from tests.engine.orders import book
 from tests.engine.random_steps import Step, perform
@@ -16,12 +18,14 @@ SESSIONS = 7, 8, 9
 class DifferentialChecker:
     """Runs an engine under test alongside the reference.
 
-    Events and totals are compared after each step, books every `compare_every` steps, and snapshots every `save_every`
-    steps, after which each engine continues from the other's snapshot.
+    Events and totals are compared after each step, books and funds every `compare_every` steps, and snapshots every
+    `save_every` steps, after which each engine continues from the other's snapshot.
     """
 
     def __init__(self, subject: Any = Engine, *, compare_every: int = 1, save_every: int = 16, **options: Any) -> None:
         self.now_ns = 0
+        self.events: list[Event] = []
+        """The events of the last step."""
         self._compare_every, self._save_every, self._steps = compare_every, save_every, 0
         self.subject, self.reference = subject(**options), ReferenceEngine(**options)
         for engine in (self.subject, self.reference):
@@ -36,13 +40,14 @@ class DifferentialChecker:
         """Execute a step and return a description of the first difference, if any."""
         self.now_ns += step.after_ns
         emitted, expected = (perform(engine, step, self.now_ns) for engine in (self.subject, self.reference))
+        self.events = expected
         if emitted != expected:
             return f"events: {emitted}\n   not: {expected}"
         for attribute in ("outcome_hash", "live_orders", "last_order_id", "next_due"):
             if getattr(self.subject, attribute) != getattr(self.reference, attribute):
                 return f"{attribute}: {getattr(self.subject, attribute)}\n   not: {getattr(self.reference, attribute)}"
         self._steps += 1
-        difference = None if self._steps % self._compare_every else self._compare_books()
+        difference = None if self._steps % self._compare_every else self._compare_books() or self._compare_funds()
         if difference is None and self._steps % self._save_every == 0:
             difference = self._swap_snapshots()
         return difference
@@ -59,6 +64,13 @@ class DifferentialChecker:
             if actual != expected:
                 return f"orders of session {session}: {actual}\n   not: {expected}"
         return None
+
+    def _compare_funds(self) -> str | None:
+        if not self.state().funds.is_used:
+            return None
+        if self.subject._engine.funds() != funds.write(self.state()):
+            return f"funds: {self.subject.funds()}\n   not: {self.reference.funds()}"
+        return None if self.subject._engine.funds_digest() == funds_digest(self.state()) else "the digest of the funds"
 
     def _swap_snapshots(self) -> str | None:
         """Compare the snapshots, and restore each engine from the other's."""

@@ -95,10 +95,17 @@ class Epoch:
 
 
 @dataclass(frozen=True)
+class Restore:
+    """Skips the ids up to `last`, as after a restore from a backup."""
+
+    last: int
+
+
+@dataclass(frozen=True)
 class Step:
     """The content of one frame: a command (typed or encoded), a session end, a tick (None), or an ownership change."""
 
-    action: Command | bytes | SessionEnd | Opened | Assign | Tenant | Listed | Epoch | None
+    action: Command | bytes | SessionEnd | Opened | Assign | Tenant | Listed | Epoch | Restore | None
     session: int = 7
     after_ns: int = 0
     """Delay after the previous step."""
@@ -115,7 +122,7 @@ def perform(engine: Any, step: Step, now_ns: int) -> list[Event]:
             return engine.tick(now_ns)
         case SessionEnd():
             return engine.session_closed(step.session, step.action)
-        case Opened() | Assign() | Tenant() | Listed() | Epoch():
+        case Opened() | Assign() | Tenant() | Listed() | Epoch() | Restore():
             apply_ownership(engine, step)
             return []
         case bytes():
@@ -143,6 +150,8 @@ def apply_ownership(engine: Any, step: Step) -> None:
             engine.set_listed(user, listed=listed)
         case Epoch():
             engine.follow_logic(LOGIC_VERSION)
+        case Restore(last):
+            engine.skip_ids(last)
 
 
 def numbered(command: Any, repetition: int) -> Any:

@@ -1,6 +1,7 @@
 """Differential soak test: runs random steps on both engines, up to a limit or the first difference.
 
 python -m tests.engine.soak --steps 1000000 --seed 1
+python -m tests.engine.soak --steps 10000000 --funded --jobs 2
 python -m tests.engine.soak --replay difference.txt
 """
 
@@ -8,14 +9,18 @@ import argparse
 import random
 import sys
 import time
+from collections import Counter
 from collections.abc import Sequence
+from concurrent.futures import ProcessPoolExecutor
+from functools import partial
 from itertools import islice
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from seriatim import engine as engine_api
 from seriatim.schemas import SessionEnd
 from tests.engine.differential import DifferentialChecker, first_difference, shrink
+from tests.engine.funded_steps import FundedSteps, coverage_of
 from tests.engine.life_cycle_steps import life_cycle_steps
 from tests.engine.random_steps import (
     ADMIN_RATIOS,
@@ -24,6 +29,7 @@ from tests.engine.random_steps import (
     Epoch,
     Listed,
     Opened,
+    Restore,
     Step,
     Tenant,
     source,
@@ -34,6 +40,8 @@ COMPARE_EVERY = 25
 """Steps between book comparisons, which are slower than the steps themselves."""
 SAVE_EVERY = 100
 """Steps between two snapshots."""
+FUNDED_SAVE_EVERY = 333
+"""The same with funds, whose snapshots cost more."""
 
 
 class SeededChooser:
@@ -51,12 +59,14 @@ class SeededChooser:
 
 def parse_steps(lines: list[str]) -> list[Step]:
     """Parse saved steps. The lines are evaluated, so they must be trusted."""
-    names = {kind.__name__: kind for kind in (Step, SessionEnd, Decimal, Opened, Assign, Tenant, Listed, Epoch)}
+    names = {
+        kind.__name__: kind for kind in (Step, SessionEnd, Decimal, Opened, Assign, Tenant, Listed, Epoch, Restore)
+    }
     names |= {name: getattr(engine_api, name) for name in engine_api.__all__}
     return [eval(line, names) for line in lines]
 
 
-def report_difference(steps: list[Step], orders_max: int, target: Path) -> None:
+def report_difference(steps: list[Step], orders_max: int, save_every: int, target: Path) -> None:
     """Shrink the failing steps, print them and save them to a file.
 
     A snapshot after every step exposes most differences earlier. If restoring that often hides the difference,
@@ -64,7 +74,7 @@ def report_difference(steps: list[Step], orders_max: int, target: Path) -> None:
     """
     options = {"orders_max": orders_max, "save_every": 1}
     if first_difference(steps, **options) is None:
-        options["save_every"] = SAVE_EVERY
+        options["save_every"] = save_every
     shrunk = shrink(steps, **options)
     target.write_text("\n".join(map(source, shrunk)) + "\n")
     difference = first_difference(shrunk, **options)
@@ -73,29 +83,57 @@ def report_difference(steps: list[Step], orders_max: int, target: Path) -> None:
     print(difference[1] if difference else "")
 
 
-def soak(steps_max: int, seed: int, round_steps: int, target: Path) -> int:
-    """Run `steps_max` steps in rounds of `round_steps`, each with new engines and the next seed.
+class Round(NamedTuple):
+    """The result of one seed."""
 
-    Return the exit status.
-    """
+    orders_max: int
+    save_every: int
+    coverage: Counter[str]
+    failing_steps: list[Step]
+    """The steps up to the first difference; empty if there is none."""
+
+
+def run_round(seed: int, count: int, *, funded: bool, compare_every: int = COMPARE_EVERY) -> Round:
+    """Run `count` steps on new engines."""
+    rng = random.Random(seed)
+    orders_max = rng.choice([1 << 22, 1 << 22, 1 << 22, 6])
+    save_every = FUNDED_SAVE_EVERY if funded else SAVE_EVERY
+    checker = DifferentialChecker(compare_every=compare_every, save_every=save_every, orders_max=orders_max)
+    profile, steps, coverage = FundedSteps if funded else life_cycle_steps, [], Counter[str]()
+    for drawn in islice(profile(SeededChooser(rng), rng.choice(ADMIN_RATIOS), checker.state), count):
+        steps.append(drawn)
+        try:
+            difference = checker.step(drawn)
+        except Exception as error:
+            error.add_note(f"Seed {seed}, step {len(steps)}: {source(drawn)}")
+            raise
+        if difference is not None:
+            return Round(orders_max, save_every, coverage, steps)
+        if funded:
+            coverage.update(coverage_of(drawn, checker.events, checker.state()))
+    return Round(orders_max, save_every, coverage, [])
+
+
+def soak(options: argparse.Namespace) -> int:
+    """Run the steps in rounds, each with the next seed. Return the exit status."""
     started_at = reported_at = time.monotonic()
-    done = 0
-    while done < steps_max:
-        rng = random.Random(seed)
-        orders_max = rng.choice([1 << 22, 1 << 22, 1 << 22, 6])
-        checker = DifferentialChecker(compare_every=COMPARE_EVERY, save_every=SAVE_EVERY, orders_max=orders_max)
-        chooser, admin_ratio, steps = SeededChooser(rng), rng.choice(ADMIN_RATIOS), []
-        for drawn in islice(life_cycle_steps(chooser, admin_ratio, checker.state), min(round_steps, steps_max - done)):
-            steps.append(drawn)
-            done += 1
-            if checker.step(steps[-1]) is not None:
-                print(f"Seed {seed}, step {len(steps)}: the engines differ; shrinking ...", flush=True)
-                report_difference(steps, orders_max, target)
+    counts = [min(options.session, options.steps - first) for first in range(0, options.steps, options.session)]
+    seeds, done, coverage = range(options.seed, options.seed + len(counts)), 0, Counter[str]()
+    with ProcessPoolExecutor(options.jobs) as pool:
+        results = (pool.map if options.jobs > 1 else map)(partial(run_round, funded=options.funded), seeds, counts)
+        for seed, count, result in zip(seeds, counts, results, strict=True):
+            if result.failing_steps:
+                pool.shutdown(cancel_futures=True)
+                print(f"Seed {seed}, step {len(result.failing_steps)}: the engines differ; shrinking ...", flush=True)
+                report_difference(result.failing_steps, result.orders_max, result.save_every, options.file)
                 return 1
-        seed += 1
-        if (now := time.monotonic()) - reported_at > REPORT_EVERY_S:
-            reported_at = now
-            print(f"{done:,} steps, {done / (now - started_at):,.0f} a second, seed {seed}", flush=True)
+            done += count
+            coverage += result.coverage
+            if (now := time.monotonic()) - reported_at > REPORT_EVERY_S:
+                reported_at = now
+                print(f"{done:,} steps, {done / (now - started_at):,.0f} a second, seed {seed}", flush=True)
+    for name, count in sorted(coverage.items()):
+        print(f"{count:>11,}  {name}")
     print(f"{done:,} steps without a difference, {done / (time.monotonic() - started_at):,.0f} a second")
     return 0
 
@@ -106,6 +144,8 @@ def main() -> int:
     parser.add_argument("--steps", type=int, default=100_000, help="total number of steps")
     parser.add_argument("--seed", type=int, default=1, help="seed of the first round")
     parser.add_argument("--session", type=int, default=1_000, help="steps per round; each has new engines")
+    parser.add_argument("--funded", action="store_true", help="trade with scarce funds, and count what is covered")
+    parser.add_argument("--jobs", type=int, default=1, help="number of processes")
     parser.add_argument("--file", type=Path, default=Path("difference.txt"), help="file for the failing steps")
     parser.add_argument("--replay", type=Path, help="replay the steps in this file instead")
     parser.add_argument("--orders-max", type=int, default=1 << 22, help="limit of live orders in a replay")
@@ -115,7 +155,7 @@ def main() -> int:
         difference = first_difference(steps, orders_max=options.orders_max, save_every=1)
         print("No difference." if difference is None else f"After step {difference[0] + 1}:\n{difference[1]}")
         return int(difference is not None)
-    return soak(options.steps, options.seed, options.session, options.file)
+    return soak(options)
 
 
 if __name__ == "__main__":

@@ -9,13 +9,16 @@ import pytest
 
 from seriatim.engine import (
     AmendInstrument,
+    Asset,
     BustTrade,
     CancelOrder,
     ClearSchedule,
     Command,
     ConfigureSession,
     DelistInstrument,
+    Deposit,
     DropCopy,
+    FundedInstrument,
     Instrument,
     MassCancel,
     NewOrder,
@@ -26,6 +29,7 @@ from seriatim.engine import (
     RiskScope,
     SchedulePhase,
     SelfTradePrevention,
+    SetFees,
     SetHalt,
     SetInstrumentRules,
     SetKillSwitch,
@@ -33,8 +37,11 @@ from seriatim.engine import (
     SetNumbers,
     SetPhase,
     SetPosition,
+    SettleWithdrawal,
     Side,
     TradingPhase,
+    Transfer,
+    Withdraw,
     command_body,
 )
 from tests.engine.harness import FOK, GTD, IOC, ME, SECOND
@@ -189,18 +196,81 @@ CASES = [
     Case(R.SCHEDULE_FULL, SchedulePhase(1, HALT, 99), [SchedulePhase(1, HALT, 99)] * 64),
 ]
 
+ASSETS = [Asset("BTC", 8), Asset("USD", 2)]
+FUNDED = FundedInstrument(Instrument(1, "OAK", Decimal("0.01"), Decimal(1)), "BTC", "USD", fee_cap="0.01")
+FEES = SetFees(0, 0, 1)
+DEPOSIT = Deposit("bank", 2, "", "USD", 1)
+WITHDRAW = Withdraw("bank", 2, "", "USD", 1)
+SETTLE = SettleWithdrawal("bank", 2, 1, paid=True)
+TRANSFER = Transfer("bank", 2, "", "ann", "USD", 1)
+INEXACT = [("0.001", "1"), ("1E+7", "1E-9"), ("1000.01", "1"), ("0.01", "2E+18"), ("1E+18", "2")]
+FUNDS_CASES = [
+    *(Case(R.MALFORMED, truncated(each)) for each in (ASSETS[0], FUNDED, FEES, DEPOSIT, WITHDRAW, SETTLE, TRANSFER)),
+    Case(R.MALFORMED, with_byte(SETTLE, 32, 2)),
+    Case(R.MALFORMED, with_byte(FEES, 28, 2)),
+    *(Case(R.INVALID_ASSET, asset) for asset in (Asset("", 2), Asset("ETH", 19), Asset("USD", 3))),
+    *cases_of(R.INVALID_ASSET, FUNDED, {"base": "USD"}),
+    *cases_of(R.UNKNOWN_ASSET, FUNDED, {"base": "ETH"}, {"quote": ""}),
+    *cases_of(R.INEXACT_SIZES, FUNDED, *({"terms": Instrument(3, "ASH", *map(Decimal, sizes))} for sizes in INEXACT)),
+    Case(R.INEXACT_SIZES, AmendInstrument(1, Instrument(3, "OAK", Decimal("0.005"), Decimal(1)))),
+    *cases_of(R.INSTRUMENT_EXISTS, FUNDED, {"base": "USD", "quote": "BTC"}),
+    *(Case(R.INSTRUMENT_DELISTED, command, [DelistInstrument(1)]) for command in (FUNDED, FEES)),
+    Case(R.INSTRUMENT_HAS_ORDERS, replace(FUNDED, fee_cap=0), [STOP]),
+    Case(
+        R.INSTRUMENT_HAS_ORDERS,
+        replace(FUNDED, terms=replace(FUNDED.terms, id=2, symbol="OAK2")),
+        [replace(VALID, instrument=2)],
+    ),
+    *cases_of(R.INVALID_FEES, FUNDED, {"fee_cap": "0.100001"}, {"fee_cap": "-0.000001"}),
+    *(
+        Case(R.INVALID_FEES, replace(command, **{name: rate}))
+        for command in (FUNDED, FEES, replace(FEES, owner="ann"))
+        for name, lowest in (("maker_fee", "-0.100001"), ("taker_fee", "-0.000001"))
+        for rate in (lowest, "0.010001")
+    ),
+    *cases_of(R.INVALID_FEES, FEES, {"instrument": None}, {"instrument": 2}, {"maker_fee": None, "owner": "ann"}),
+    Case(R.INVALID_FEES, SetFees(None, None, 1)),
+    *cases_of(R.UNKNOWN_INSTRUMENT, FEES, {"instrument": 77}),
+    *cases_of(R.INVALID_OWNER, FEES, {"owner": "venue fees"}),
+    *cases_of(R.INVALID_OWNER, TRANSFER, {"to_owner": ""}, {"to_owner": "venue external"}),
+    *(
+        Case(reason, replace(command, **change))
+        for command in (DEPOSIT, WITHDRAW, TRANSFER)
+        for reason, changes in {
+            R.INVALID_SOURCE: [{"source": "", "number": 1}, {"number": 0}, {"source": "new"}],
+            R.TRANSFER_GAP: [{"number": 3}],
+            R.TRANSFER_NUMBER_REUSED: [{"number": 1}],
+            R.INVALID_OWNER: [{"owner": "a b"}, {"owner": "venue external"}, {"owner": "venue fees", "account": 1}],
+            R.UNKNOWN_ASSET: [{"asset": "ETH"}],
+            R.INVALID_AMOUNT: [{"amount": amount} for amount in (0, -(2**127), "0.001", 10**18 + 1, "1E+127")],
+        }.items()
+        for change in changes
+    ),
+    *cases_of(R.SUPPLY_EXCEEDED, DEPOSIT, {"amount": 10**18 - 9}),
+    *(Case(R.INSUFFICIENT_FUNDS, replace(command, amount="10.01")) for command in (WITHDRAW, TRANSFER)),
+    *cases_of(R.INSUFFICIENT_FUNDS, VALID, {}, {"side": Side.SELL}),
+    *cases_of(R.INSUFFICIENT_FUNDS, STOP, {"account": 3}),
+    Case(R.VALUE_ABOVE_MAXIMUM, VALID, [replace(LIMITS, order_value_max=999)]),
+    Case(R.UNKNOWN_WITHDRAWAL, SETTLE),
+]
+CASES += [
+    replace(case, before=[*ASSETS, FUNDED, Deposit("bank", 1, "", "USD", 10), *case.before]) for case in FUNDS_CASES
+]
+
 
 @pytest.mark.parametrize("case", CASES, ids=lambda case: f"{case.reason.name}-{case.command}"[:70])
 def test_an_invalid_command_is_rejected_and_changes_nothing(harness, case):
     for command in case.before:
         assert not any("rejected" in event for event in harness.do(command, ME))
     live_orders, last_order_id = harness.engine.live_orders, harness.engine.last_order_id
+    funds = replace(harness.engine.funds(), sources=())  # a rejected transfer can consume its number
     if isinstance(case.command, bytes):
         (event,) = harness.engine.execute_bytes(ME, case.command)
         assert event.reason == case.reason
     else:
         assert harness.do(case.command, ME) == [f"rejected: {case.reason.name}"]
     assert (harness.engine.live_orders, harness.engine.last_order_id) == (live_orders, last_order_id)
+    assert replace(harness.engine.funds(), sources=()) == funds
 
 
 @pytest.mark.system
@@ -234,6 +304,7 @@ def test_every_reason_has_its_case():
     user_reasons = {R.ANOTHER_USERS, R.SHARE_USED, R.USER_DISABLED, R.INVALID_USER}  # test_ownership.py, test_users.py
     tested = {case.reason for case in CASES} | {R.BOOK_FULL, R.TOO_MANY_LIMITS} | user_reasons
     tested |= {R.INVALID_CALENDAR, R.UNKNOWN_CALENDAR}  # test_calendars.py
+    tested |= {R.OWNER_IN_DEFICIT, R.TRANSFER_TOO_OLD, R.TOO_MANY_WALLETS, R.TOO_MANY_WITHDRAWALS}  # funds/
     assert tested | set(NON_ENGINE_REASONS) == set(R)
     assert not tested & set(NON_ENGINE_REASONS)
 

@@ -1,0 +1,1 @@
+"""Tests of balances, the funds check, fees and transfers."""
