@@ -2,10 +2,12 @@
 
 import math
 from fractions import Fraction
+from functools import lru_cache
 
 from seriatim.engine.commands import Instrument
 
 
+@lru_cache(maxsize=256)
 def ratios(old: Instrument, new: Instrument) -> tuple[Fraction, Fraction]:
     """Return the new ticks per old tick, and the new lots per old lot."""
     return Fraction(old.tick_size) / Fraction(new.tick_size), Fraction(old.lot_size) / Fraction(new.lot_size)

@@ -1,6 +1,7 @@
 """Differential testing: two engines execute the same steps until they first differ."""
 
 from decimal import Decimal
+from operator import attrgetter
 from typing import Any
 
 from seriatim.engine import Engine, Event
@@ -13,6 +14,8 @@ from tests.engine.random_steps import Step, perform
 
 INSTRUMENTS = 1, 2, 3
 SESSIONS = 7, 8, 9
+TOTALS = "outcome_hash", "live_orders", "last_order_id", "next_due"
+totals_of = attrgetter(*TOTALS)
 
 
 class DifferentialChecker:
@@ -24,8 +27,7 @@ class DifferentialChecker:
 
     def __init__(self, subject: Any = Engine, *, compare_every: int = 1, save_every: int = 16, **options: Any) -> None:
         self.now_ns = 0
-        self.events: list[Event] = []
-        """The events of the last step."""
+        self._pending: list[tuple[Step, int, list[Event], tuple[int | None, ...]]] = []
         self._compare_every, self._save_every, self._steps = compare_every, save_every, 0
         self.subject, self.reference = subject(**options), ReferenceEngine(**options)
         for engine in (self.subject, self.reference):
@@ -38,15 +40,25 @@ class DifferentialChecker:
 
     def step(self, step: Step) -> str | None:
         """Execute a step and return a description of the first difference, if any."""
+        self.run_ahead(step)
+        return self.catch_up()
+
+    def run_ahead(self, step: Step) -> list[Event]:
+        """Execute a step on the reference only. Each engine is faster if it runs many steps in a row."""
         self.now_ns += step.after_ns
-        emitted, expected = (perform(engine, step, self.now_ns) for engine in (self.subject, self.reference))
-        self.events = expected
-        if emitted != expected:
-            return f"events: {emitted}\n   not: {expected}"
-        for attribute in ("outcome_hash", "live_orders", "last_order_id", "next_due"):
-            if getattr(self.subject, attribute) != getattr(self.reference, attribute):
-                return f"{attribute}: {getattr(self.subject, attribute)}\n   not: {getattr(self.reference, attribute)}"
-        self._steps += 1
+        events = perform(self.reference, step, self.now_ns)
+        self._pending.append((step, self.now_ns, events, totals_of(self.reference)))
+        return events
+
+    def catch_up(self) -> str | None:
+        """Execute the pending steps on the engine under test, and describe the first difference, if any."""
+        pending, self._pending = self._pending, []
+        for step, now_ns, events, totals in pending:
+            if (emitted := perform(self.subject, step, now_ns)) != events:
+                return f"events: {emitted}\n   not: {events}"
+            if totals_of(self.subject) != totals:
+                return f"{TOTALS}: {totals_of(self.subject)}\n   not: {totals}"
+        self._steps += len(pending)
         difference = None if self._steps % self._compare_every else self._compare_books() or self._compare_funds()
         if difference is None and self._steps % self._save_every == 0:
             difference = self._swap_snapshots()

@@ -6,6 +6,7 @@ python -m tests.engine.soak --replay difference.txt
 """
 
 import argparse
+import gc
 import random
 import sys
 import time
@@ -40,8 +41,8 @@ COMPARE_EVERY = 25
 """Steps between book comparisons, which are slower than the steps themselves."""
 SAVE_EVERY = 100
 """Steps between two snapshots."""
-FUNDED_SAVE_EVERY = 333
-"""The same with funds, whose snapshots cost more."""
+FUNDED_COMPARE_EVERY, FUNDED_SAVE_EVERY = 100, 500
+"""The same with funds, which make both cost more."""
 
 
 class SeededChooser:
@@ -90,27 +91,29 @@ class Round(NamedTuple):
     save_every: int
     coverage: Counter[str]
     failing_steps: list[Step]
-    """The steps up to the first difference; empty if there is none."""
+    """The steps so far, if the engines differ."""
 
 
-def run_round(seed: int, count: int, *, funded: bool, compare_every: int = COMPARE_EVERY) -> Round:
+def run_round(seed: int, count: int, *, funded: bool, compare_every: int | None = None) -> Round:
     """Run `count` steps on new engines."""
     rng = random.Random(seed)
     orders_max = rng.choice([1 << 22, 1 << 22, 1 << 22, 6])
+    compare_every = compare_every or (FUNDED_COMPARE_EVERY if funded else COMPARE_EVERY)
     save_every = FUNDED_SAVE_EVERY if funded else SAVE_EVERY
     checker = DifferentialChecker(compare_every=compare_every, save_every=save_every, orders_max=orders_max)
     profile, steps, coverage = FundedSteps if funded else life_cycle_steps, [], Counter[str]()
     for drawn in islice(profile(SeededChooser(rng), rng.choice(ADMIN_RATIOS), checker.state), count):
         steps.append(drawn)
         try:
-            difference = checker.step(drawn)
+            events = checker.run_ahead(drawn)
+            difference = checker.catch_up() if len(steps) % compare_every == 0 or len(steps) == count else None
         except Exception as error:
-            error.add_note(f"Seed {seed}, step {len(steps)}: {source(drawn)}")
+            error.add_note(f"Seed {seed}, by step {len(steps)}")
             raise
         if difference is not None:
             return Round(orders_max, save_every, coverage, steps)
         if funded:
-            coverage.update(coverage_of(drawn, checker.events, checker.state()))
+            coverage.update(coverage_of(drawn, events, checker.state()))
     return Round(orders_max, save_every, coverage, [])
 
 
@@ -124,7 +127,9 @@ def soak(options: argparse.Namespace) -> int:
         for seed, count, result in zip(seeds, counts, results, strict=True):
             if result.failing_steps:
                 pool.shutdown(cancel_futures=True)
-                print(f"Seed {seed}, step {len(result.failing_steps)}: the engines differ; shrinking ...", flush=True)
+                print(
+                    f"Seed {seed}, by step {len(result.failing_steps)}: the engines differ; shrinking ...", flush=True
+                )
                 report_difference(result.failing_steps, result.orders_max, result.save_every, options.file)
                 return 1
             done += count
@@ -155,6 +160,7 @@ def main() -> int:
         difference = first_difference(steps, orders_max=options.orders_max, save_every=1)
         print("No difference." if difference is None else f"After step {difference[0] + 1}:\n{difference[1]}")
         return int(difference is not None)
+    gc.freeze()  # spares each collection a scan of the imported modules
     return soak(options)
 
 
