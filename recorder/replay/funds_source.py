@@ -61,6 +61,6 @@ class FundsSource(Response):
 def funds_payload(replica: Replica, owner: str | None, listed_users: Iterable[str] = ()) -> bytes:
     """Encode the response for one owner, or for all and with their names."""
     funds = replica.write_funds(owner)
-    owners = {user: (user, "") for user in listed_users} | replica.owners() if funds and owner is None else {}
+    owners = {user: (user, "") for user in listed_users} | replica.owners() if owner is None else {}
     names = json.dumps(owners).encode()
     return NAMES_LENGTH.pack(len(names)) + names + funds

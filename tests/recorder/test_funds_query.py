@@ -48,7 +48,6 @@ def venue(tmp_path: Path, aeron_dir: str) -> Iterator[ClientConfig]:
     users = tuple(User(name, name.encode(), roles) for name, roles in ROLES.items())
     config = ClientConfig(aeron_dir=aeron_dir, key=b"venue", recorder=IPC, timeout_s=TIMEOUT_S)
     with running(tmp_path, aeron_dir, key=b"venue", users=users), Client(config) as operator:
-        assert operator.funds() == Funds()
         administer(operator, Asset("ETH", 18))
         for number, owner in enumerate(OWNERS, 1):
             administer(operator, Deposit("in", number, owner, "ETH", AMOUNT))

@@ -75,12 +75,12 @@ def test_a_client_trades_by_grpc_and_queries_the_recorder(venue: SupervisedNode,
     with Client(grpc_only_config(venue, f"127.0.0.1:{gateway.port}")) as client:
         assert client.call(order(1, price=1)).columns()["kind"].tolist() == ["ACCEPTED"]
         assert client.orders().orders["cl_ord_id"].tolist() == [1]
-        client.call(Asset("USD", 2))
-        assert client.funds().assets == (Asset("USD", 2),)
         assert (client.path, client.commands_by_path) == ("grpc", {"grpc": 1})
         session = client.session
     with Client(grpc_only_config(venue, f"127.0.0.1:{gateway.port}"), session=session, last_event=0) as successor:
         assert next(successor.events()).columns()["kind"].tolist() == ["ACCEPTED"]
+        successor.call(Asset("USD", 2))
+        assert successor.funds().assets == (Asset("USD", 2),)
 
 
 def test_the_fallback_replaces_a_list_of_recorders(venue: SupervisedNode, gateway: GatewayProcess):
