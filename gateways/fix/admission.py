@@ -74,7 +74,12 @@ class Logon:
     @property
     def tenant(self) -> str:
         """The tenant label for a firm that has no venue user. Its sessions share accounts and self-trade groups."""
-        return f"FIX {self.comp_id}->{self.target}"
+        return tenant_label(self.comp_id, self.target)
+
+
+def tenant_label(comp_id: str, venue_comp_id: str) -> str:
+    """Return the label of a firm's tenant."""
+    return f"FIX {comp_id}->{venue_comp_id}"
 
 
 @dataclass

@@ -37,6 +37,7 @@ from seriatim.gateways.credentials.follower import CredentialFollower
 from seriatim.gateways.fix.admission import Admit, AdmittedClient, Logon, NotAdmitted, admission, claim_of
 from seriatim.gateways.fix.cluster_clients import credential_of, listed_clients, with_cluster_clients
 from seriatim.gateways.fix.drop_copies import DropCopies
+from seriatim.gateways.fix.funds_warnings import FundsWarnings
 from seriatim.gateways.fix.instrument_lookup import NO_INSTRUMENTS, InstrumentLookup
 from seriatim.gateways.fix.logon_queue import OUTAGE, LogonQueue
 from seriatim.gateways.fix.message_file import MessageFile
@@ -97,6 +98,7 @@ class FixGateway:
         self._subscribers: set[int] = set()
         self._recorder_pool = RecorderConnectionPool()
         self._owners = SessionOwners(config, self._query_sessions, has_custom_admit=admit is not None)
+        self._funds_warnings = FundsWarnings()
         self._logons = LogonQueue(time.monotonic())
         self.has_started = False
         """True once it has reached the venue."""
@@ -230,6 +232,8 @@ class FixGateway:
             self._follower.applied.set()
 
     def _set_clients(self, config: FixConfig) -> None:
+        if self.has_started:
+            self._funds_warnings.compare(self.config, config)
         self.config, self._admit = config, self._custom_admit or admission(config)
         self._counterparties = {counterparty.comp_id: counterparty for counterparty in config.counterparties}
         self._owners.configure(config)
@@ -281,6 +285,7 @@ class FixGateway:
         self._drop_copies.close()
         self._owners.close()
         self._lookup.close()
+        self._funds_warnings.close()
         self._recorder_pool.close()
 
     def __exit__(self, *_: object) -> None:
@@ -389,6 +394,7 @@ class FixGateway:
             self._load_instruments()
         if not self.has_started:
             self._sync_clients()
+            self._funds_warnings.start(self.config)
         self._gateway.serve(connection)
         self._lookup.resume()
         self._logons.on_venue_connected(time.monotonic())

@@ -8,10 +8,11 @@ from typing import NamedTuple
 
 from seriatim._common.log import Log
 from seriatim._transport.recorder_connection import RecorderConnectionPool
-from seriatim.client._named_sessions import GatewaySession, gateway_sessions, named_sessions
+from seriatim.client._named_sessions import GatewaySession, NamedSession, gateway_sessions, named_sessions
 from seriatim.config import ClientConfig
 from seriatim.errors import SeriatimError
 from seriatim.gateways.http.key_sessions import (
+    DIGEST_BYTES,
     PREFIX,
     USER_SESSION_NAME,
     KeyChanges,
@@ -28,6 +29,7 @@ from seriatim.gateways.http.key_users import (
     with_recorded_users,
 )
 from seriatim.gateways.http.keys import ApiKey
+from seriatim.gateways.tenant_funds import STRANDED, tenant_funds
 
 log = Log("seriatim.http")
 
@@ -131,8 +133,19 @@ class KeyDirectory:
         sessions = await asyncio.to_thread(named_sessions, self._config())
         stopped = {state.session for state in states if state.is_disabled or state.is_killed}
         disabled = {state.name for state in states if state.is_disabled and state.owner == self._config().user}
-        self.sessions, unclaimed = self._key_changes.assign(sessions, stopped)
+        funded, tags = await self._affected_funds(sessions), {it.name: it.client_tag for it in sessions}
+        self.sessions, unclaimed = self._key_changes.assign(sessions, stopped, funded)
+        for name, (tenant, tag, _) in self.sessions.items():
+            if funded.get(tenant) and tags.get(tenant, tag)[DIGEST_BYTES:] != tag[DIGEST_BYTES:]:
+                log.warning(
+                    "a key's new secret takes over its funds", key=name.removeprefix(PREFIX), funds=funded[tenant]
+                )
         for session in unclaimed:
+            if funded.get(session.name):
+                log.warning(STRANDED, tenant=session.name, funds=funded[session.name])
+            if erased := self._key_changes.erased.get(session.name):
+                nameless = KeySession(session.name, erased.client_tag, is_tag_stale=True)
+                await self._record_tag(nameless, "" if session.name in disabled else session.name)
             if session.has_orders:
                 log.warning(
                     "live orders belong to no key of this gateway: a key was removed, or renamed in a "
@@ -151,6 +164,14 @@ class KeyDirectory:
         warn_of_unserved_users(self.keys, states)
         for record in stale_records(self.keys, states, sessions):
             await self._record_tag(record, "")
+
+    async def _affected_funds(self, sessions: list[NamedSession]) -> dict[str, str]:
+        """Return the `tenant_funds` of the changed keys, including those of a reload that comes meanwhile."""
+        funded, queried = dict[str, str](), set[str]()
+        while labels := self._key_changes.affected_tenants(sessions) - queried:
+            funded |= await asyncio.to_thread(tenant_funds, self._config(), labels)
+            queried |= labels
+        return funded
 
     async def stopped_predecessor(self, owner: Owner, states: Iterable[GatewaySession] | None) -> int:
         """Return the session of the disabled or killed key that an unused key may have replaced; 0 for none."""

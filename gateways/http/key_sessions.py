@@ -5,6 +5,9 @@ hash. So a key keeps its session when it is renamed, and a name keeps its sessio
 
 A change of both at once looks like the removal of one key and the addition of another. The new key then gets a new
 session. If the removed key was disabled or killed, that session's name refers to it, and the new key is refused too.
+
+When a key with a wallet is removed or given a user, the digest of its name is erased from the tag. Only the same secret
+then regains the funds, and another key of that name is a new tenant.
 """
 
 import hashlib
@@ -41,30 +44,52 @@ class KeyChanges:
         self._pending: list[Sequence[ApiKey]] = []
         self._keys: Sequence[ApiKey] = ()
         self._assigned: dict[str, KeySession] = {}
+        self.erased: dict[str, NamedSession] = {}
+        """The sessions of removed keys with a wallet, until the venue has stored their tags without a name."""
 
     def add(self, keys: Sequence[ApiKey]) -> None:
         """Note the keys of a start or a reload."""
         self._pending.append(keys)
 
+    def affected_tenants(self, sessions: Sequence[NamedSession]) -> set[str]:
+        """Return the tenants whose keys have changed since the last `assign`, or else since their tags were stored."""
+        if not self._assigned:
+            tags = {tag_of(key) for keys in self._pending for key in keys if not key.user}
+            return {it.name for it in sessions if it.name.startswith(PREFIX) and it.client_tag not in tags}
+        steps = [{tag_of(key) for key in keys if not key.user} for keys in self._pending]
+        return {name for name, tag, _ in self._assigned.values() if any(tag not in tags for tags in steps)}
+
     def assign(
-        self, sessions: Sequence[NamedSession], stopped: Collection[int]
+        self, sessions: Sequence[NamedSession], stopped: Collection[int], funded: Collection[str] = ()
     ) -> tuple[dict[str, KeySession], list[NamedSession]]:
-        """Like `assign_sessions`, for the latest keys. `stopped` are the sessions of disabled or killed tenants."""
+        """Like `assign_sessions`, for the latest keys. `stopped` are the sessions of disabled or killed tenants, and
+        `funded` the affected tenants that have a wallet.
+        """
         stored, unclaimed = {session.name: session for session in sessions}, list[NamedSession]()
-        known = dict(stored)
+        tags = {(it.name, it.client_tag) for it in sessions}
+        self.erased = {name: it for name, it in self.erased.items() if (name, it.client_tag) not in tags}
+        known = stored | self.erased
         for keys in self._pending or [self._keys]:
             for name, tag, _ in self._assigned.values():
-                if name in known or predecessor_of(name):
+                if name in known or name in funded or predecessor_of(name):
                     known[name] = known.get(name, NamedSession(0, name, tag, has_orders=False))._replace(client_tag=tag)
             claimed = {each.name for each in self._assigned.values()}
             self._assigned, unclaimed = assign_sessions(keys, known.values())
             vanished = (id_ for it in unclaimed if it.name in claimed for id_ in (it.session, predecessor_of(it.name)))
             if predecessor := next((session for session in vanished if session in stopped), None):
                 self._mark_successors(keys, predecessor, known)
+            self.erased = {
+                it.name: it._replace(client_tag=bytes(DIGEST_BYTES) + _last_hash_digest(it))
+                for it in unclaimed
+                if it.name in self.erased or (it.name in claimed and it.name in funded)
+            }
+            known |= self.erased
             self._keys = keys
         self._pending.clear()
         for key, (name, tag, _) in self._assigned.items():
-            is_stale = stored[name].client_tag != tag if name in stored else bool(predecessor_of(name))
+            is_stale = (
+                stored[name].client_tag != tag if name in stored else name in funded or bool(predecessor_of(name))
+            )
             self._assigned[key] = KeySession(name, tag, is_stale)
         return dict(self._assigned), unclaimed
 

@@ -59,3 +59,16 @@ def test_a_new_key_under_a_former_name_gets_a_new_session_and_keeps_it():
     session_names = restart(stored, ann="new", anna="a")
     assert session_names["anna"] == "http ann" != session_names["ann"]
     assert restart(stored, ann="newer") == {"ann": session_names["ann"]}
+
+
+def test_a_wallet_follows_its_secret_even_if_the_venue_has_stored_no_tag():
+    changes = KeyChanges()
+
+    def reload(**secrets: str) -> list[str]:
+        changes.add([ApiKey(name=name, hash=hash_of(secret)) for name, secret in secrets.items()])
+        assigned, _ = changes.assign([], (), changes.affected_tenants([]) & {"http ann"})
+        return [name.removeprefix("http ") for name, session in assigned.items() if session.name == "http ann"]
+
+    assert reload(ann="a") == reload(ann="rotated") == ["ann"]
+    assert reload() == reload(ann="another's") == []
+    assert reload(ann="another's", anna="rotated") == ["anna"]
