@@ -23,6 +23,7 @@ from seriatim.gateways.http.market_data import MarketDataServer
 from seriatim.gateways.http.page import PageRoutes
 from seriatim.gateways.http.responses import MODEL, JsonResponse, error_response, to_json
 from seriatim.gateways.http.routes.administration import AdministrationRoutes
+from seriatim.gateways.http.routes.funds import FundsRoutes
 from seriatim.gateways.http.routes.history import HistoryRoutes
 from seriatim.gateways.http.routes.market import MarketRoutes
 from seriatim.gateways.http.routes.operations import OperationRoutes
@@ -67,7 +68,8 @@ def make_app(
     app.router.redirect_slashes = False  # /orders/ may be /orders/ID without its id
     input_checks = [Depends(_input_check(bodies))]
     app.include_router(trading.router, dependencies=input_checks)
-    market = MarketRoutes(auth, market_data, config, venue)
+    app.include_router(FundsRoutes(auth, venue, reader).router, dependencies=input_checks)
+    market = MarketRoutes(auth, market_data, config, venue, reader.funds)
     app.include_router(market.router, dependencies=input_checks)
     app.include_router(StreamRoutes(auth, venue, reader).router)
     app.include_router(OrderEntryRoutes(auth, venue).router)

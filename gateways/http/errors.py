@@ -27,6 +27,9 @@ def rejected(reason: RejectReason) -> HttpError:
         return HttpError(
             404, "unknown_order", "you have no live order with this id; GET /orders lists your live orders"
         )
+    if reason is RejectReason.INSUFFICIENT_FUNDS:  # the venue's own text also covers transfers
+        message = "insufficient funds in this account: a sell needs its quantity, a buy its value and the highest fee"
+        return HttpError(409, "insufficient_funds", message)
     return HttpError(422 if reason is RejectReason.KEY_REUSED else 409, reason.name.lower(), reject_text(reason))
 
 

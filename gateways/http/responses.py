@@ -22,8 +22,8 @@ PROBLEMS = {
     403: "the API key is not permitted to do this",
     404: "unknown order, instrument or key name",
     408: "the request did not arrive in time",
-    409: "rejected by the venue, a retry of an order that ended long ago (`done_before`), or lost in a restore "
-    "(`history_changed`)",
+    409: "rejected by the venue (such as `insufficient_funds`), a retry of an order that ended long ago "
+    "(`done_before`), or lost in a restore (`history_changed`)",
     410: "the requested history is no longer retained",
     413: "the request is too large",
     422: "the request is invalid, or its Idempotency-Key was used for a different request",

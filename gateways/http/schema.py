@@ -122,6 +122,7 @@ class Order(BaseModel):
     self_trade_prevention: SelfTradePrevention
     self_trade_group: int
     average_price: str | None = Field(None, description="the average price of the fills")
+    fee: str | Absent = Field(None, description="the sum of the fills' fees, if the instrument has assets")
     time_in_force: Literal["gtc", "day", "ioc", "fok", "gtd", "opg", "cls"]
     account: int
     time: datetime = Field(description="the time at which the venue accepted it")
@@ -140,6 +141,9 @@ class Execution(BaseModel):
     side: Literal["buy", "sell"]
     price: str
     quantity: str
+    fee: str | Absent = Field(
+        None, description="in the quote asset, if there is one; negative for a rebate. A bust returns this fee"
+    )
     liquidity: Literal["maker", "taker", "auction"] | None = Field(
         None, description="the order's role in the trade; omitted in the bust of a trade older than the last 10,000"
     )
@@ -156,6 +160,24 @@ class Position(BaseModel):
     cost: str | None = Field(None, description="the cost basis; unrealized profit is quantity times price minus cost")
     realized_profit: str | None = Field(None, description="the profit on all quantity closed since the first trade")
     delisted: bool | None = Field(None, description="true or omitted; another instrument may have taken the symbol")
+
+
+class Balance(BaseModel):
+    """Your wallet of one asset in one account."""
+
+    account: int
+    asset: str
+    total: str
+    held: str = Field(description="for live orders and pending withdrawals")
+    available: str = Field(description="total less held; negative only after a bust")
+
+
+class FeeRates(BaseModel):
+    """Your rates in an instrument, as fractions of a trade's value."""
+
+    instrument: str
+    maker_fee: str = Field(description="negative for a rebate, which never exceeds the trade's taker fee")
+    taker_fee: str = Field(description="also applies in auctions")
 
 
 def _normalize_query_time(text: str) -> str:
@@ -302,6 +324,10 @@ class Instrument(BaseModel):
     symbol: str
     tick_size: str = Field(description="the price increment")
     lot_size: str = Field(description="the quantity increment")
+    base: str | Absent = Field(None, description="the asset that is traded; omitted if orders need no funds")
+    quote: str | Absent = Field(None, description="the asset of prices and fees")
+    quote_decimals: int | Absent = Field(None, description="fees are rounded toward zero to this many places")
+    fee_cap: str | Absent = Field(None, description="the highest fee rate; a buy holds its value plus this fraction")
 
 
 class Key(BaseModel):

@@ -22,6 +22,7 @@ from seriatim.client._named_sessions import (
 from seriatim.engine import EVENT
 from seriatim.errors import PositionGone
 from seriatim.gateways.http.errors import HttpError, recorder_too_old, venue_busy
+from seriatim.gateways.http.funds_reader import FundsReader
 from seriatim.gateways.http.key_directory import Owner
 from seriatim.gateways.http.native_orders import OrderTracker
 from seriatim.gateways.http.session_loader import RESUMABLE_EVENTS, SessionView, fetch_events, load_session
@@ -88,6 +89,7 @@ class SessionReader:
             venue.config,
         )
         self._watch = _EventWatch(venue)
+        self.funds = FundsReader(venue)
         self._table: dict[tuple[str, str], GatewaySession] = {}
         self._recorded: dict[Owner, _RecordedSession] = {}
         self._locks: defaultdict[Owner, asyncio.Lock] = defaultdict(asyncio.Lock)
@@ -97,7 +99,7 @@ class SessionReader:
         """End all queries."""
         for view in self._recorded.values():
             view.is_logged_off = True
-        await asyncio.gather(self._query.close(), self._watch.close())
+        await asyncio.gather(self._query.close(), self._watch.close(), self.funds.close())
         await asyncio.to_thread(self._threads.shutdown, cancel_futures=True)
 
     async def read(self, owner: Owner, age_max_s: float = 0.0) -> SessionView:

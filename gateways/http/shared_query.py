@@ -6,6 +6,7 @@ import threading
 import time
 from collections.abc import Callable, Sized
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from typing import Generic, TypeVar
 
 from seriatim._common.limits import RECORDER_HOLD_S
@@ -33,7 +34,7 @@ several recorders a query fails over instead, and a busy machine may be unable t
 class SharedQuery(Generic[Table]):
     """Runs `query` in a thread, one at a time, and passes each result to `on_table` in the event loop. `query` gets the
     pool and a function that raises to end its wait. Times are those of `time.monotonic`. With `is_watch`, the query is
-    one that a recorder holds until the table may have changed.
+    one that a recorder holds until the table may have changed. Several queries can share their `threads`.
     """
 
     def __init__(
@@ -44,11 +45,13 @@ class SharedQuery(Generic[Table]):
         config: ClientConfig,
         *,
         is_watch: bool = False,
+        threads: ThreadPoolExecutor | None = None,
     ) -> None:
         self._pause_s, self._hold_s = (WATCH_INTERVAL_S, RECORDER_HOLD_S) if is_watch else (PAUSE_S, 0.0)
         self._config = config
         self._query, self._pool, self._on_table = query, pool, on_table
-        self._thread, self._stopping = ThreadPoolExecutor(1, "seriatim-query"), threading.Event()
+        self._owns_thread = threads is None
+        self._thread, self._stopping = threads or ThreadPoolExecutor(1, "seriatim-query"), threading.Event()
         self._running: asyncio.Task[SeriatimError | None] | None = None
         self._started_at = self._next_at = self._valid_from = -math.inf
         self.as_of = -math.inf
@@ -78,7 +81,8 @@ class SharedQuery(Generic[Table]):
         self._stopping.set()
         if self._running is not None:
             await self._running
-        self._thread.shutdown()
+        if self._owns_thread:
+            self._thread.shutdown()
 
     async def _run(self) -> SeriatimError | None:
         await asyncio.sleep(max(self._next_at - time.monotonic(), 0))
@@ -100,13 +104,13 @@ class SharedQuery(Generic[Table]):
     def _fetch(self) -> Table:
         if self._pool.has_idle and len(addresses_of(self._config).recorders) <= 1:
             try:
-                return self._query(self._pool, self._check_pooled)
+                return self._query(self._pool, partial(self._check_pooled, time.monotonic()))
             except TimeoutError:
                 self._pool.close()
         return self._query(self._pool, self._check_running)
 
-    def _check_pooled(self) -> None:
-        if time.monotonic() > self._started_at + self._hold_s + POOLED_TIMEOUT_S:
+    def _check_pooled(self, began_at: float) -> None:
+        if time.monotonic() > began_at + self._hold_s + POOLED_TIMEOUT_S:
             raise TimeoutError
         self._check_running()
 

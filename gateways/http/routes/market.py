@@ -5,9 +5,11 @@ from typing import Annotated
 
 from fastapi import APIRouter, Query, Request, Response
 
+from seriatim.engine import Funds
 from seriatim.gateways.http import schema
 from seriatim.gateways.http.addresses import is_proxied, websocket_base
 from seriatim.gateways.http.auth import Authenticator
+from seriatim.gateways.http.funds_reader import FundsReader
 from seriatim.gateways.http.keys import Scope
 from seriatim.gateways.http.market_data import MarketDataServer, MarketQuery
 from seriatim.gateways.http.public import PublicRequests
@@ -26,9 +28,14 @@ class MarketRoutes:
     """The market data request handlers."""
 
     def __init__(
-        self, auth: Authenticator, market_data: MarketDataServer, config: HttpConfig, venue: VenueLink
+        self,
+        auth: Authenticator,
+        market_data: MarketDataServer,
+        config: HttpConfig,
+        venue: VenueLink,
+        funds: FundsReader,
     ) -> None:
-        self._auth, self._market_data, self._config = auth, market_data, config
+        self._auth, self._market_data, self._config, self._funds = auth, market_data, config, funds
         self.router = router = APIRouter(tags=["market data"])
         self._venue, self._public = venue, config.public and PublicRequests(config.public)
         problems, options = (404,), partial(documented, is_public=config.public is not None)
@@ -45,8 +52,14 @@ class MarketRoutes:
         """List the venue's instruments."""
         self._authorize(request, Scope.READ)
         listed = await self._venue.instruments.listed()
-        sizes = [(listing.symbol, f"{listing.tick_size:f}", f"{listing.lot_size:f}") for listing in listed]
-        return JsonResponse([{"symbol": symbol, "tick_size": tick, "lot_size": lot} for symbol, tick, lot in sizes])
+        funding = _funding_fields(await self._funds.read() or Funds())
+        return JsonResponse(
+            [
+                {"symbol": it.symbol, "tick_size": f"{it.tick_size:f}", "lot_size": f"{it.lot_size:f}"}
+                | funding.get(it.id, {})
+                for it in listed
+            ]
+        )
 
     async def tickers(self, request: Request) -> Response:
         """List the phase, the best prices and the day's statistics of every instrument."""
@@ -104,3 +117,17 @@ class MarketRoutes:
             self._auth.authorize(request, scope)
         else:
             self._public.take(request)
+
+
+def _funding_fields(funds: Funds) -> dict[int, dict[str, str | int]]:
+    """Return the fields of `schema.Instrument` that only funded instruments have, by id."""
+    decimals = {asset.name: asset.decimals for asset in funds.assets}
+    return {
+        it.terms.id: {
+            "base": it.base,
+            "quote": it.quote,
+            "quote_decimals": decimals[it.quote],
+            "fee_cap": f"{it.fee_cap:f}",
+        }
+        for it in funds.instruments
+    }

@@ -1,0 +1,140 @@
+"""Balances, rates and fees over HTTP, and a tenant's funds when its client changes."""
+
+import json
+from collections.abc import Iterator
+from decimal import Decimal
+from typing import Any
+
+import pytest
+
+from seriatim.client import Client
+from seriatim.engine import (
+    AmendInstrument,
+    Asset,
+    BustTrade,
+    CancelOrder,
+    Deposit,
+    FundedInstrument,
+    Instrument,
+    SetFees,
+    SetUserStatus,
+    UserAction,
+    tenant_owner,
+)
+from seriatim.gateways.fix.funds_warnings import INHERITED
+from seriatim.gateways.tenant_funds import STRANDED
+from tests.bus.bus_help import has_logged
+from tests.gateways.market_venue import open_socket
+from tests.gateways.test_owner_changes import configure, sessions
+from tests.gateways.test_users import Exchange, key, running_exchange
+from tests.waiting import TIMEOUT_S, wait_for
+
+pytestmark = pytest.mark.system
+
+TRADERS = key("alice", "alice") + key("bob", "bob", "firm") + key("viewer", "viewer", "firm") + 'scopes = ["read"]\n'
+ALICE = tenant_owner("http alice", "gateway")
+SIZES = Decimal("0.01"), Decimal(1)
+
+
+@pytest.fixture(scope="module")
+def exchange(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Exchange]:
+    with running_exchange(tmp_path_factory.mktemp("venue"), TRADERS) as exchange:
+        assert get(exchange, "/balances", "bob") == get(exchange, "/fees", "bob") == []
+        for command in (
+            Asset("USD", 2),
+            Asset("ETH", 18),
+            FundedInstrument(Instrument(2, "ETH/USD", *SIZES), "ETH", "USD", "-0.001", "0.002", "0.005"),
+            AmendInstrument(2, Instrument(3, "ETH/USD", *SIZES)),
+            SetFees("0.001", "0.01", owner=ALICE),
+            Deposit("bank", 1, ALICE, "USD", 1_000),
+            Deposit("bank", 2, "firm", "ETH", "12345678901234.000000000000000001", account=7),
+        ):
+            exchange.execute(command)
+        yield exchange
+
+
+def get(exchange: Exchange, path: str, who: str = "alice") -> Any:
+    response = exchange.web.request("GET", path, who=who)
+    assert response.status == 200, response.body
+    return response.body
+
+
+def wallets(exchange: Exchange, who: str) -> dict[str, tuple[str, str, str]]:
+    return {it["asset"]: (it["total"], it["held"], it["available"]) for it in get(exchange, "/balances", who)}
+
+
+def test_each_key_gets_the_instruments_assets_and_its_own_rates(exchange: Exchange):
+    sizes = {"tick_size": "0.01", "lot_size": "1"}
+    assert get(exchange, "/instruments") == [
+        {"symbol": "ETH/USD", **sizes, "base": "ETH", "quote": "USD", "quote_decimals": 2, "fee_cap": "0.005"},
+        {"symbol": "OAK", **sizes},
+    ]
+    assert get(exchange, "/fees") == [{"instrument": "ETH/USD", "maker_fee": "0.001", "taker_fee": "0.005"}]
+    assert get(exchange, "/fees", "bob") == [{"instrument": "ETH/USD", "maker_fee": "-0.001", "taker_fee": "0.002"}]
+
+
+def test_a_trade_and_its_bust_show_in_the_balances_and_in_every_fee(exchange: Exchange):
+    web, terms = exchange.web, {"instrument": "ETH/USD"}
+    assert "fee" not in web.order("sell", 2, "100.99", who="bob", account=7, **terms).body
+    bid = web.order("buy", 3, "101", **terms).body
+    assert bid["fee"] == "1"  # 0.5 % of 201.98, rounded down
+    assert wallets(exchange, "alice")["USD"] == ("797.02", "101.50", "695.52")
+    assert wallets(exchange, "viewer")["ETH"][2] == "12345678901232.000000000000000001"
+    assert {it["account"] for it in get(exchange, "/balances", "viewer")} == {7}
+    path = f"/orders/{bid['id']}"
+    for refused in (web.order("buy", 1, "695", **terms), web.request("PATCH", path, {"quantity": 10})):
+        assert (refused.status, refused.body["error"]) == (409, "insufficient_funds")
+    assert web.order("sell", 1, "101", who="bob", account=7, **terms).body["fee"] == "0.2"
+    assert get(exchange, path)["fee"] == "1.1"
+    exchange.execute(BustTrade(1))
+    assert wallets(exchange, "alice")["USD"] == ("898.90", "0.00", "898.90")
+    wait_for(lambda: all(len(get(exchange, "/executions", who)) == 3 for who in ("alice", "bob")))
+    for restarts in (False, True):
+        configure(exchange, "http", TRADERS, restarts=restarts)
+        for who, fees in (("alice", ["1", "0.1", "1"]), ("bob", ["-0.2", "0.2", "-0.2"])):
+            assert [it["fee"] for it in get(exchange, "/executions", who)] == fees
+            assert [it["fee"] for it in get(exchange, "/history/executions", who)["executions"]] == fees
+            with open_socket(web.port, "/stream?after=0", who) as stream:
+                assert [it["fee"] for it in json.loads(stream.recv(TIMEOUT_S))["executions"]] == fees
+        assert get(exchange, path)["fee"] == get(exchange, "/history/orders")["orders"][0]["fee"] == "0.1"
+
+
+def test_a_read_takes_no_session_over_and_refuses_a_disabled_user(exchange: Exchange):
+    with Client(exchange.client("firm").config, name="http") as elsewhere:
+        for _ in range(3):
+            assert "ETH" in wallets(exchange, "viewer")
+        assert elsewhere.call(CancelOrder(99)).columns()["kind"].tolist() == ["REJECTED"]
+    exchange.execute(SetUserStatus(UserAction.DISABLE, "firm"))
+    assert exchange.web.request("GET", "/balances", who="viewer").status == 403
+    exchange.execute(SetUserStatus(UserAction.ENABLE, "firm"))
+
+
+def test_funds_follow_a_renamed_or_rotated_key_but_not_a_reused_name(exchange: Exchange):
+    def has_funds(name: str, who: str, user: str = "", *, restarts: bool = False) -> bool:
+        configure(exchange, "http", TRADERS + key(name, who, user), restarts=restarts)
+        return bool(wallets(exchange, who))
+
+    configure(exchange, "http", TRADERS + key("unused", "few"), restarts=True)
+    exchange.execute(Deposit("keys", 1, tenant_owner("http unused", "gateway"), "USD", 77))
+    assert has_funds("desk", "few")
+    assert has_funds("desk", "slow")
+    exchange.http_gateway.log.clear()
+    configure(exchange, "http", TRADERS)
+    wait_for(lambda: "77.00 USD" in str(exchange.http_gateway.log))
+    wait_for(lambda: any(it.client_tag[:8] == bytes(8) for it in sessions(exchange) if it.name == "http unused"))
+    assert not has_funds("desk", "admin", restarts=True)
+    assert has_funds("desk", "slow")
+    exchange.http_gateway.log.clear()
+    assert not has_funds("desk", "slow", "gone")
+    wait_for(lambda: "77.00 USD" in str(exchange.http_gateway.log))
+
+
+def test_the_fix_gateway_reports_funds_that_a_reload_strands_or_hands_over(exchange: Exchange):
+    exchange.execute(Deposit("fix", 1, tenant_owner("FIX ANN->SERIATIM", "gateway"), "USD", 55))
+    for clients, warning in (('[client.ANN]\nuser = "firm"\n', STRANDED), ("[client.ANN]\n", INHERITED)):
+        configure(exchange, "fix", clients)
+        wait_for(lambda: has_logged(exchange.fix_gateway, warning))  # noqa: B023
+    assert "55.00 USD" in str(exchange.fix_gateway.log)
+    exchange.fix_gateway.log.clear()
+    configure(exchange, "fix", '[client.ANN]\nuser = "firm"\n', restarts=True)
+    wait_for(lambda: has_logged(exchange.fix_gateway, STRANDED))
