@@ -16,7 +16,8 @@ const POSITIONS_THROTTLE_MS = 500;
 /** The state of the API key's account. */
 export class Account {
   /** `onRefused` is called if the gateway no longer accepts the key. */
-  constructor(gateway, onRefused) {
+  constructor(gateway, funds, onRefused) {
+    this.funds = funds;
     this.gateway = gateway;
     this.views = [];
     this.orders = new Map();
@@ -60,6 +61,7 @@ export class Account {
       this.executions = markBusted([...executions.toReversed(), ...this.executions].slice(0, EXECUTIONS_MAX));
     }
     if (executions.length || !this.hasSnapshot) this.loadPositions();
+    this.funds.refresh();
     this.hasSnapshot = true;
     this.isStale = false;
     this.cursor = cursor;
@@ -160,6 +162,7 @@ export class Holdings {
           [sideOf(execution), "side"],
           [grouped(execution.price), "numeric"],
           [grouped(execution.quantity), "numeric"],
+          [grouped(execution.fee ?? ""), "numeric funds"],
           [String(execution.order_id), "numeric wide"],
           [timeOf(execution.time), "numeric"],
         );

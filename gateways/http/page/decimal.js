@@ -53,6 +53,12 @@ export function trimmed(text, scale) {
   return kept ? `${whole}.${kept}` : whole;
 }
 
+/** Rounds toward zero to `digits` decimal places, as the venue rounds a fee. */
+export function truncated(text, digits) {
+  const [units, step] = aligned(text, format(1n, digits));
+  return format(units / step, digits);
+}
+
 /** Rounds to `digits` decimal places, half away from zero. */
 export function rounded(text, digits) {
   const [units, step] = aligned(text, format(1n, digits));

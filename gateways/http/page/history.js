@@ -16,6 +16,7 @@ const FIRST_COLUMNS = [
   ["Quantity", "numeric", (entry) => amount(entry.quantity)],
 ];
 const LAST_COLUMNS = [
+  ["Fee", "numeric funds", ({ fee }) => grouped(fee ?? "")],
   ["Order", "numeric", (entry) => String(entry.order_id ?? entry.id)],
   ["Client order id", "label", (entry) => entry.client_order_id ?? ""],
 ];

@@ -25,7 +25,7 @@ export class InstrumentSelector {
   /** Set from when the selected instrument loses its symbol until the next selection. */
   #retirement = null;
 
-  /** `onSelect` gets each selected instrument, and `warn` a text. `onRefresh` is called after each refresh. */
+  /** `onSelect` gets each selected instrument, and `warn` a text. `onRefresh` gets the list at each refresh. */
   constructor(gateway, selector, { onSelect, onRefresh, warn }) {
     Object.assign(this, { gateway, selector, onRefresh, warn });
     selector.onchange = () => {
@@ -39,7 +39,7 @@ export class InstrumentSelector {
   async poll(listed) {
     for (let current = listed; ; current = await instruments(this.gateway)) {
       if (JSON.stringify(current) !== this.#known) this.#show(current);
-      else this.onRefresh(); // an equal list may hide a delisting whose symbol was taken
+      else this.onRefresh(current); // an equal list may hide a delisting whose symbol was taken
       await pause(POLL_MS);
     }
   }
@@ -74,6 +74,6 @@ export class InstrumentSelector {
       const name = previous.symbol === selected.symbol ? "a new instrument with that symbol" : selected.symbol;
       this.warn(`${previous.symbol} was renamed or delisted. This order is for ${name}.`);
     }
-    this.onRefresh();
+    this.onRefresh(listed);
   }
 }

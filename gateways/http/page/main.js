@@ -7,6 +7,7 @@ import { Chart } from "./chart.js";
 import { Controls } from "./controls.js";
 import { find, ignoreRepeats, requestRedraw, write } from "./dom.js";
 import { sentence } from "./format.js";
+import { Balances, Funds } from "./funds.js";
 import { Gateway, pause } from "./gateway.js";
 import { History } from "./history.js";
 import { InstrumentSelector, instruments } from "./instruments.js";
@@ -38,8 +39,10 @@ async function pollStatus() {
 /** Creates and connects the trading panels. */
 function createPanels(gateway, tickers, listed) {
   const market = new Market(gateway);
-  const account = new Account(gateway, () => location.reload());
-  const ticket = new Ticket(gateway, market);
+  const funds = new Funds(gateway);
+  const account = new Account(gateway, funds, () => location.reload());
+  const ticket = new Ticket(gateway, market, funds);
+  funds.views.push(new Balances(funds), ticket);
   const chart = new Chart(market);
   const book = new Book(market, account, (price) => ticket.choose(price));
   market.views.push(new Headline(market), book, chart, new Trades(market), ticket);
@@ -56,7 +59,8 @@ function createPanels(gateway, tickers, listed) {
       ticket.clear();
       requestRedraw(markets);
     },
-    onRefresh: () => {
+    onRefresh: (current) => {
+      funds.onInstruments(current);
       account.loadPositions();
       requestRedraw(markets);
     },

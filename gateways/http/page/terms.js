@@ -53,11 +53,17 @@ function sweep(levels, quantity) {
 }
 
 /** Price times quantity; for a market order an estimate from its stop price or the opposite `levels`. */
-export function notionalText({ quantity, price, stop_price: stop }, levels = []) {
+export function notional({ quantity, price, stop_price: stop }, levels = []) {
   if (!quantity || price === "") return "";
   const orderPrice = price ?? stop;
-  const value = orderPrice ? multiply(orderPrice, quantity) : sweep(levels, quantity);
+  return orderPrice ? multiply(orderPrice, quantity) : sweep(levels, quantity);
+}
+
+/** Describes the order's `notional`, in the `quote` asset if there is one. */
+export function notionalText(order, levels = [], quote = "") {
+  const value = notional(order, levels);
+  if (value === "") return "";
   if (value === null) return "Value unknown: not enough depth in the book";
-  const scale = decimalPlaces(orderPrice ?? levels[0][0]);
-  return `Value ${price ? "" : "about "}${grouped(trimmed(value, scale))}`;
+  const scale = decimalPlaces(order.price ?? order.stop_price ?? levels[0][0]);
+  return `Value ${order.price ? "" : "about "}${grouped(trimmed(value, scale))} ${quote}`.trimEnd();
 }

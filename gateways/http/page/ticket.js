@@ -1,8 +1,9 @@
 // The order ticket.
 
 import { normalized } from "./decimal.js";
-import { find, write } from "./dom.js";
+import { cells, find, Rows, write } from "./dom.js";
 import { grouped, sentence, stepPrice } from "./format.js";
+import { costLines, shortfallText } from "./funds.js";
 import { conditions, summary, notionalText } from "./terms.js";
 
 const OPTIONAL_AMOUNTS = ["stop_price", "display_quantity", "minimum_quantity"];
@@ -13,8 +14,9 @@ const UNKNOWN = "The outcome is unknown. Send the order again unchanged: it is e
 const newKey = () => Array.from(crypto.getRandomValues(new Uint32Array(4)), (part) => part.toString(36)).join("-");
 
 /** Describes the result of a new order. */
-function describeResult({ id, status, quantity, filled, average_price: average, stop_price: stop }) {
-  const traded = `${grouped(filled)} of ${grouped(quantity)} traded${average ? ` at ${grouped(average)}` : ""}`;
+function describeResult({ id, status, quantity, filled, average_price: average, stop_price: stop, fee }) {
+  const terms = `${average ? ` at ${grouped(average)}` : ""}${fee ? ` (fee ${grouped(fee)})` : ""}`;
+  const traded = `${grouped(filled)} of ${grouped(quantity)} traded${terms}`;
   if (status === "open" && stop && !Number(filled)) return `Order ${id} is open, with the stop ${grouped(stop)}.`;
   if (status === "open")
     return Number(filled) ? `Order ${id}: ${traded}, the rest is in the book.` : `Order ${id} is in the book.`;
@@ -26,7 +28,16 @@ export class Ticket {
   /** Maps the JSON of each order with an unknown outcome to its idempotency key, which a retry reuses. */
   #unresolved = new Map();
 
-  constructor(gateway, market) {
+  constructor(gateway, market, funds) {
+    this.funds = funds;
+    this.costs = new Rows(
+      find("#costs tbody"),
+      ([label]) => label,
+      (row, [label, text, isProblem]) => {
+        row.className = isProblem ? "problem" : "";
+        cells(row, [label, "hint"], [text, "numeric"]);
+      },
+    );
     this.gateway = gateway;
     this.market = market;
     this.form = find("#ticket");
@@ -73,7 +84,11 @@ export class Ticket {
     const order = this.#order();
     write(find("#summary"), summary(order));
     write(find("#conditions"), conditions(order));
-    write(find("#value"), notionalText(order, this.market[side.value === "buy" ? "asks" : "bids"].levels));
+    const { instrument } = this.market;
+    const { levels } = this.market[side.value === "buy" ? "asks" : "bids"];
+    write(find("#value"), notionalText(order, levels, instrument.quote));
+    this.costs.show(costLines(order, instrument, levels, this.funds));
+    find("#costs").hidden = !instrument.quote;
     this.button.className = `main ${side.value}`;
   }
 
@@ -97,6 +112,7 @@ export class Ticket {
 
   async #send() {
     const order = this.#order();
+    const { instrument } = this.market;
     const text = JSON.stringify(order);
     const key = this.#unresolved.get(text) ?? newKey();
     this.button.disabled = true;
@@ -111,7 +127,9 @@ export class Ticket {
       // A retry that is throttled or cannot reach the venue says nothing about the first attempt, so its key stays.
       if (problem.isOutcomeUnknown) this.#unresolved.set(text, key);
       else if (problem.status === REJECTED) this.#unresolved.delete(text);
-      const reason = problem.isOutcomeUnknown ? "" : sentence(problem.message);
+      const isShort = problem.code === "insufficient_funds" && instrument.quote;
+      const message = isShort ? shortfallText(order, instrument) : sentence(problem.message);
+      const reason = problem.isOutcomeUnknown ? "" : message;
       this.#showResult(`${reason} ${this.#unresolved.has(text) ? UNKNOWN : ""}`.trim(), true);
     } finally {
       this.button.disabled = false;

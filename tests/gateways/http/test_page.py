@@ -12,7 +12,16 @@ import pytest
 
 from seriatim.client import administer
 from seriatim.cluster.config import load_cluster
-from seriatim.engine import AmendInstrument, BustTrade, DelistInstrument, Instrument
+from seriatim.engine import (
+    AmendInstrument,
+    Asset,
+    BustTrade,
+    DelistInstrument,
+    Deposit,
+    FundedInstrument,
+    Instrument,
+    tenant_owner,
+)
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.http.page import PAGE_DIR
 from seriatim.gateways.http.schema import Interval
@@ -20,7 +29,7 @@ from seriatim.venue.supervisor.helpers import freeze
 from tests.gateways.browser import CHROMIUM, Browser
 from tests.gateways.http_venue import KEYS, HttpClient, http_venue
 from tests.gateways.market_venue import MarketVenue, market
-from tests.gateways.page_scene import SCREENS, resize
+from tests.gateways.page_scene import BITCOIN, SCREENS, place, resize
 from tests.tools.test_up import children, free_ports, up
 from tests.waiting import TIMEOUT_S, wait_for
 
@@ -312,3 +321,52 @@ def test_the_page_has_security_headers_and_is_cacheable(venue: MarketVenue):
     )
     assert (cached.status, cached.body) == (304, None)
     assert web.request("GET", "/page/..%2fkeys.py", who="").status == 404
+
+
+def test_the_ticket_predicts_the_venues_fee_and_hold_and_balances_stay_current(tmp_path: Path, browser: Browser):
+    def shows(selector: str, text: str) -> None:
+        browser.until(f"document.querySelector('{selector}').innerText.replace(/\\s+/g, ' ').includes('{text}')")
+
+    alice, bob = tenant_owner("http alice"), tenant_owner("http bob")
+    with market(tmp_path) as venue, venue.deployment.node.client() as operator:
+        log_in(browser, venue.web.port, KEYS["alice"])
+        assert not browser.run("/Fee|Balances|Available/.test(document.body.innerText)")
+        for command in (
+            Asset("BTC", 8),
+            Asset("USD", 10),
+            FundedInstrument(BITCOIN, "BTC", "USD", "-0.0001", "0.0015", "0.002"),
+            Deposit("bank", 1, bob, "BTC", 1_000),
+        ):
+            administer(operator, command)
+        browser.run("sessionStorage.setItem('instrument', 'BTC/USD')")
+        resize(browser, *SCREENS["desktop"])
+        shows("#summary", "BTC/USD")
+        enter(browser, "67000.01", "123.45678901")
+        shows("#result", "Insufficient funds: not enough USD")
+        shows("#value", "Value 8,271,606.0982378901 USD")
+        shows("#costs", "Taker fee 0.15% 12,407.4091473568 USD Maker fee −0.01% −827.1606098237 USD")
+        shows("#costs", "Holds 8,288,149.3104343658 USD")
+        shows("#costs .problem", "Available 0 USD")
+        administer(operator, Deposit("bank", 2, alice, "USD", "8288149.3104343658"))
+        shows("#costs", "Available 8,288,149.3104343658 USD")
+        enter(browser, "67000.01", "123.45678901")
+        shows("#balances", "USD 8,288,149.3104343658 8,288,149.3104343658 0.00")
+        browser.click("#orders .cancel")
+        shows("#balances", "USD 8,288,149.3104343658 0.00")
+        place(venue, "sell", "200", "67000.01", who="bob")
+        enter(browser, "67000.01", "123.45678901")
+        shows("#executions", "12,407.4091473568")
+        shows("#balances", "BTC 123.45678901 0.00")
+        browser.write("[name=quantity]", "0.5")
+        for size in SCREENS.values():
+            resize(browser, *size)
+            assert browser.run("document.documentElement.scrollWidth") <= size[0]
+            assert browser.run(
+                "(it => it.scrollWidth <= it.clientWidth)(document.querySelector('#executions .scroll'))"
+            )
+        browser.click("[name=kind][value=market] + span")
+        shows("#costs", "Taker fee 0.15% ≈ 50.2500075 USD Needs ≈ 33,567.00501 USD")
+        browser.click("[name=side][value=sell] + span")
+        shows("#costs", "Holds 0.50 BTC Available 123.45678901 BTC")
+        browser.click("#to-history")
+        shows("#history", "12,407.4091473568")
