@@ -9,6 +9,7 @@ from pathlib import Path
 import click
 
 from seriatim._common.log import Log
+from seriatim._transport.control import Commands
 from seriatim.cluster.clients import venue_config
 from seriatim.config import ClientConfig
 from seriatim.errors import ConfigError
@@ -18,6 +19,7 @@ from seriatim.gateways.fix.status import running
 from seriatim.gateways.grpc.settings import LISTEN as GRPC_LISTEN
 from seriatim.gateways.grpc.settings import GrpcConfig
 from seriatim.gateways.grpc.settings import read_config as read_grpc_config
+from seriatim.gateways.http.key_directory import KeyDirectory
 from seriatim.gateways.http.keys import ApiKey, Scope, hash_of, new_secret, toml_key
 from seriatim.gateways.http.settings import LISTEN as HTTP_LISTEN
 from seriatim.gateways.http.settings import MARKET_LISTEN, HttpConfig
@@ -202,8 +204,11 @@ def http(
         new = read_http_config(config_file, aeron_dir)
         return replace(new, listen=listen or new.listen, market_listen=market_data or new.market_listen)
 
+    directories: list[KeyDirectory] = []
+    commands: Commands = {"clients": lambda name, after: directories[0].clients(name=name, after=after)}
+    run = partial(serve, _file=config_file, _on_keys=directories.append)
     serve_reloading(
-        "http", partial(serve, _file=config_file), config, reread_config, file=config_file, parent_exited=parent_exited
+        "http", run, config, reread_config, file=config_file, parent_exited=parent_exited, commands=commands
     )
 
 

@@ -1,4 +1,4 @@
-"""An operator's requests to a running gateway, from `seriatim admin fix-session`."""
+"""An operator's requests to a running gateway, from `seriatim admin`."""
 
 import time
 from collections.abc import Callable, Mapping
@@ -7,9 +7,10 @@ from typing import Any
 
 from seriatim._common.log import Log
 from seriatim._core.fix import Gateway
+from seriatim._reload.gateway_clients import GatewayClient, client_page
 from seriatim.client._named_sessions import GatewaySession
 from seriatim.errors import ConfigError, NoAnswer, SeriatimError
-from seriatim.gateways.fix.admission import AdmittedClient, Logon, claim_of
+from seriatim.gateways.fix.admission import AdmittedClient, Logon, claim_of, tenant_label
 from seriatim.gateways.fix.session_list import SessionListQuery, parse_session_name
 from seriatim.gateways.fix.settings import SEQUENCE_NUMBER_MAX, FixConfig
 
@@ -46,7 +47,24 @@ class Operations:
     @property
     def commands(self) -> dict[str, Callable[..., Any]]:
         """The handlers by the name of their control request."""
-        return {"sessions": self.sessions, "disconnect": self.disconnect, "set-numbers": self.set_numbers}
+        return {
+            "sessions": self.sessions,
+            "disconnect": self.disconnect,
+            "set-numbers": self.set_numbers,
+            "clients": self.clients,
+        }
+
+    def clients(self, name: str, after: str) -> list[GatewayClient]:
+        """The next page of the clients that may trade, with their owners."""
+        config = self._config()
+        parties = [(each.comp_id, each.user, not each.disabled) for each in config.counterparties if each.may_trade]
+        if not config.counterparties and (unlisted := name.removeprefix("fix:")):
+            parties = [(unlisted, "", False)]
+        clients: list[GatewayClient] = []
+        for comp_id, user, is_listed in parties:
+            tenant = "" if user else tenant_label(comp_id, config.comp_id)
+            clients.append(GatewayClient(f"fix:{comp_id}", user or config.venue.user, tenant, is_listed))
+        return client_page(clients, name, after)
 
     def sessions(self, after: int = 0) -> list[dict[str, Any]]:
         """Describe the next page of sessions, whose ids are above `after`."""

@@ -7,10 +7,11 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from seriatim._common.log import Log
+from seriatim._reload.gateway_clients import GatewayClient, client_page
 from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim.client._named_sessions import GatewaySession, NamedSession, gateway_sessions, named_sessions
 from seriatim.config import ClientConfig
-from seriatim.errors import SeriatimError
+from seriatim.errors import NoAnswer, SeriatimError
 from seriatim.gateways.http.key_sessions import (
     DIGEST_BYTES,
     PREFIX,
@@ -73,6 +74,18 @@ class KeyDirectory:
         self._key_changes.add(self.keys)
         await self.assign(states)
         self._warn_of_possible_successors(states)
+
+    def clients(self, name: str, after: str) -> list[GatewayClient]:
+        """The next page of the keys, with their owners. Raises NoAnswer while the named key's session is unknown."""
+        clients: list[GatewayClient] = []
+        for key in self.keys:
+            if key.user:
+                clients.append(GatewayClient(f"key:{key.name}", key.user, ""))
+            elif session := self.sessions.get(default_name(key)):
+                clients.append(GatewayClient(f"key:{key.name}", self._config().user, session.name))
+            elif name == f"key:{key.name}":
+                raise NoAnswer(f"the HTTP gateway is still looking up {name} in a recorder; try again")
+        return client_page(clients, name, after)
 
     def _warn_of_possible_successors(self, states: list[GatewaySession]) -> None:
         """Unlike a reload, a start cannot tell a new key from one that was never used, so it refuses neither."""

@@ -23,6 +23,7 @@ from seriatim.gateways.http.auth import Authenticator
 from seriatim.gateways.http.body import BYTES_MAX, BodyReader
 from seriatim.gateways.http.cluster_keys import effective_keys, listed_keys
 from seriatim.gateways.http.connection import connection_class
+from seriatim.gateways.http.key_directory import KeyDirectory
 from seriatim.gateways.http.market_data import MarketDataServer
 from seriatim.gateways.http.metrics import RequestMetrics
 from seriatim.gateways.http.reload import GatewayReload
@@ -82,6 +83,7 @@ def serve(
     *,
     on_reloadable: OnReloadable = lambda _: None,
     _file: Path | None = None,
+    _on_keys: Callable[[KeyDirectory], None] = lambda _: None,
 ) -> None:
     """Serve until `ended()` is true, and pass its addresses to `on_start`. Raises ConfigError if it cannot listen,
     SeriatimError if a single node is unreachable. It waits for a cluster's leader, and for a recorder.
@@ -107,6 +109,7 @@ def serve(
                     market_data=market_data,
                     counts=counts,
                     follower=follower,
+                    on_keys=_on_keys,
                 )
             )
 
@@ -134,6 +137,7 @@ async def _serve(
     market_data: MarketDataServer,
     counts: Counts,
     follower: CredentialFollower,
+    on_keys: Callable[[KeyDirectory], None],
 ) -> None:
     def tick() -> None:
         bodies.cancel_timed_out()
@@ -174,6 +178,7 @@ async def _serve(
             ended,
             tick,
         )
+        on_keys(venue.directory)
         on_reloadable(GatewayReload(config, server, auth, venue, market_data, follower=follower).apply)
         host, port = address_of(config.listen)[0], listener.getsockname()[1]  # a certificate may name no IP address
         address = f"{'http' if tls is None else 'https'}://{f'[{host}]' if ':' in host else host}:{port}"

@@ -4,6 +4,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import TypeVar
 
+from seriatim._transport.control import Commands
 from seriatim.gateways.grpc.settings import GrpcConfig
 from seriatim.gateways.http.settings import HttpConfig
 from seriatim.gateways.settings import certificate_files, cluster_file_of
@@ -23,8 +24,9 @@ def serve_reloading(
     *,
     file: Path | None,
     parent_exited: Callable[[], bool],
+    commands: Commands | None = None,
 ) -> None:
-    """Run the gateway's `serve` until a stop signal. Reloads are deferred until the gateway has started."""
+    """Run the gateway's `serve` until a stop signal. Reloads and `commands` wait until it has started."""
     appliers: list[Callable[[C], None]] = []
 
     def reload() -> None:
@@ -39,7 +41,12 @@ def serve_reloading(
 
     files = {kind: file, "cluster": cluster_file_of(config.venue)}
     reloader = Reloader(
-        kind, config.venue.aeron_dir, reload, files=files, certificates=lambda: certificate_files(config.tls)
+        kind,
+        config.venue.aeron_dir,
+        reload,
+        files=files,
+        certificates=lambda: certificate_files(config.tls),
+        commands=commands,
     )
     with stop_signals() as stopped, reloader:
         ended = StopCondition(has_ended, reloader.fileno)

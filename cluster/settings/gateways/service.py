@@ -4,6 +4,7 @@ The leader enforces a revocation whatever a gateway does. The waits here only ma
 while it can still write a FIX `Logout` to the log, and a command returns when the gateways have its result.
 """
 
+import os
 import re
 import threading
 import time
@@ -12,7 +13,9 @@ from concurrent.futures import ThreadPoolExecutor, wait
 from dataclasses import asdict, dataclass
 from typing import Any
 
+from seriatim._reload.apply import member_processes
 from seriatim._reload.change import Change
+from seriatim._reload.gateway_clients import gateway_clients
 from seriatim.auth._credentials import FINGERPRINT_BYTES, KINDS
 from seriatim.cluster.peer_service.calls import Call, Caller, Handler, is_administrator, is_member
 from seriatim.cluster.peer_service.protocol import Fields, PeerError
@@ -54,6 +57,7 @@ class GatewayService:
         handlers["commit change"] = Handler(self._commit, is_administrator)
         handlers["gateway view"] = Handler(self._serve_poll, _is_gateway)
         handlers["gateway edit"] = Handler(self._edit, _is_gateway)
+        handlers["gateway clients"] = Handler(_list_clients, _may_name_owners)
         handlers["await gateways"] = Handler(self._await_own, is_member)
         keeper.service.host_reports["remote_gateways"] = lambda: [poll.description for poll in self._connected()]
 
@@ -143,6 +147,14 @@ class GatewayService:
             while [poll for poll in self._connected() if not is_done(poll)] and time.monotonic() < deadline:
                 self._polled.wait(deadline - time.monotonic())
         return {}
+
+
+def _list_clients(call: Call) -> Fields:
+    return {"clients": list(gateway_clients(member_processes(os.getpid()), call.fields["client"]))}
+
+
+def _may_name_owners(caller: Caller) -> bool:
+    return is_administrator(caller) or bool(caller.roles & (Roles.TREASURY | Roles.ADMINISTER))
 
 
 def _is_gateway(caller: Caller) -> bool:

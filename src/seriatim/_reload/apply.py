@@ -38,13 +38,18 @@ def venue_processes(aeron_dir: str, cluster_file: str | None = None) -> list[Loc
     return sorted(filter(belongs, local_processes()), key=lambda process: kinds.index(process.kind))
 
 
+def member_processes(pid: int) -> list[LocalProcess]:
+    """The `venue_processes` of the member with this process id. Raises ConfigError."""
+    member = next((each for each in local_processes() if (each.kind, each.pid) == ("node", pid)), None)
+    if member is None:
+        raise ConfigError("this member does not accept control requests; edit its files and reload it locally")
+    return venue_processes(member.aeron_dir, member.files.get("cluster"))
+
+
 def apply_for_member(fields: dict[str, Any], pid: int) -> list[Outcome]:
     """Apply a change that the peer service of the member with this process id has received."""
     try:
-        member = next((each for each in local_processes() if (each.kind, each.pid) == ("node", pid)), None)
-        if member is None:
-            raise ConfigError("this member does not accept control requests; edit its files and reload it locally")
-        return apply(Change(**fields), venue_processes(member.aeron_dir, member.files.get("cluster")))
+        return apply(Change(**fields), member_processes(pid))
     except (ConfigError, TypeError) as error:
         return [Outcome("node", "failed", str(error))]
 
