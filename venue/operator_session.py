@@ -11,7 +11,7 @@ import hashlib
 import json
 import os
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
@@ -43,13 +43,10 @@ class SavedSession(NamedTuple):
 @contextmanager
 def operator_client(config: ClientConfig) -> Iterator[Client]:
     """Yield a client logged on to the previous command's session, or to a new one if that is in use or gone."""
-    with _session_file(config) as file:
-        client = _log_on(config, _read(file))
-        try:
-            _write(file, SavedSession(client.session, client.instance))
-            yield client
-        finally:
-            client.close()
+    with _session_file(config) as file, ExitStack() as stack:
+        client = stack.push(_log_on(config, _read(file)))  # unlike `close`, its exit does not mask an interrupt
+        _write(file, SavedSession(client.session, client.instance))
+        yield client
 
 
 @contextmanager
