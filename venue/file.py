@@ -18,6 +18,7 @@ TOP_LEVEL = "nodes", "keep", "keep-days", "archive", "metrics"
 PROCESSES = "node", "recorder", "marketdata"
 EMBEDDED = "user", "http", "fix", "grpc"
 """Tables that hold the content of another settings file."""
+LISTED = "instrument", "calendar", "asset"
 SUPPLIED = {"aeron-dir", "cluster", "member", "key-file", "user", "users", "external-driver", "once", "log"}
 SUPPLIED |= {"json", "log-file", "with-parent", "parent-pid", "marketdata"}
 """Options that `seriatim up` sets for its processes, and that the file therefore cannot set."""
@@ -56,7 +57,7 @@ def read_venue_file(directory: Path, command_named: CommandLookup) -> VenueFile:
 def _read(document: dict[str, Any], folder: Path, command_named: CommandLookup) -> VenueFile:
     if not document:
         raise ConfigError("it has no settings; complete it, or remove it")
-    check_keys(document, (*TOP_LEVEL, *PROCESSES, *EMBEDDED, "sink", "service", "instrument", "calendar"), "the file")
+    check_keys(document, (*TOP_LEVEL, *PROCESSES, *EMBEDDED, "sink", "service", *LISTED), "the file")
     embedded = {name: document[name] for name in EMBEDDED if name in document}
     for name, table in embedded.items():
         if not isinstance(table, dict):

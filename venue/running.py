@@ -17,7 +17,7 @@ from seriatim.gateways.settings import check_gateway_reload
 from seriatim.metrics.counters import counts, node_counts
 from seriatim.venue.components import RESTART_DELAY_S, STOP_TIMEOUT_S, Component, stop_component
 from seriatim.venue.file import PROCESSES, TOP_LEVEL, VENUE_FILE, CommandLookup, VenueFile, read_venue_file
-from seriatim.venue.listing import Listing, Step, plan_steps, send_steps
+from seriatim.venue.listing import Listing, Step, check_still_funded, funds_planner, plan_steps, send_steps
 from seriatim.venue.runtime.parent import reap_orphans
 from seriatim.venue.service_copies import ServiceComponent, plan_copies
 from seriatim.venue.settings_files import GATEWAYS, SettingsFiles, settings_files
@@ -52,12 +52,17 @@ class RunningVenue:
         return {name: location for each in self.components for name, location in each.services.items()}
 
     def plan(self, listing: Listing, previous: Listing | None, stopped: Event) -> list[Step]:
-        """Return the commands for a change of instruments and calendars. Raises ConfigError or a client's error."""
-        if listing in (previous, Listing()):
+        """Return the commands for a change of the listing. Raises ConfigError or a client's error."""
+        if listing == previous or (listing == Listing() and not (previous and previous.fees)):
             return []
         config = self._operator()
         _await_recorder(config.aeron_dir, stopped)
-        return [] if stopped.is_set() else plan_steps(listing, previous, fetch_instruments(config))
+        if stopped.is_set():
+            return []
+        cluster = self.supervised.cluster
+        journal = cluster.leader().journal if cluster else self.supervised.journal
+        planner = funds_planner(previous if previous and previous.fees else listing, config, journal)
+        return plan_steps(listing, previous, fetch_instruments(config), planner)
 
     def send(self, steps: list[Step]) -> None:
         """Send commands as the operator. Raises ConfigError or a client's error."""
@@ -112,6 +117,7 @@ class RunningVenue:
                 self.supervised.folder, venue, self.users_file, self.supervised.aeron_dir, is_host=self.files.is_host
             )
             self._check_reloadable(venue, files)
+            check_still_funded(venue.listing, self.venue.listing, self._operator)
             apply_listing = self._prepare(venue.listing, stopped)
             files.write()
             if refusals := self._reload_components(self.components):

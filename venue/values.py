@@ -1,4 +1,4 @@
-"""Prices, symbols and phase names, as an operator writes them in a venue file or on the command line."""
+"""Prices, rates, symbols and phase names, as an operator writes them in a venue file or on the command line."""
 
 import re
 from decimal import Decimal, InvalidOperation
@@ -13,6 +13,9 @@ INT64_MAX = 2**63 - 1
 DIGITS_MAX, EXPONENT_MIN, EXPONENT_MAX = 19, -128, 127
 """Digits and exponent range of the schema's decimals."""
 SYMBOL_LENGTH_MAX = 16
+DECIMALS_MAX = 18
+RATE_MAX, RATE_STEP = Decimal("0.1"), Decimal("0.000001")
+RATE = re.compile(r"([+-]?(?:[0-9]{1,9}(?:\.[0-9]{0,18})?|\.[0-9]{1,18}))\s*(%|bps?|)", re.IGNORECASE)
 
 
 def phase_name(phase: int) -> str:
@@ -53,3 +56,28 @@ class Symbol(click.ParamType):
         if not re.fullmatch(f"[!-~]{{1,{SYMBOL_LENGTH_MAX}}}", value):
             self.fail(f"{value!r} is not 1 to {SYMBOL_LENGTH_MAX} printable ASCII characters.", param, ctx)
         return value
+
+
+class Rate(click.ParamType):
+    """A fee rate, as a fraction. It needs its unit, because 0.1 could mean 0.1% or 10%."""
+
+    name = "rate"
+
+    def __init__(self, *, may_rebate: bool = False) -> None:
+        self._lowest = -RATE_MAX if may_rebate else Decimal(0)
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Decimal:
+        match = RATE.fullmatch(value.strip().replace("\N{MINUS SIGN}", "-"))
+        if match is None or (Decimal(match[1]) and not match[2]):
+            self.fail(f'{value!r} is not a rate with its unit, such as "0.1%" or "10bp".', param, ctx)
+        rate = Decimal(match[1]).scaleb(-2 if match[2] == "%" else -4)
+        if not self._lowest <= rate <= RATE_MAX:
+            self.fail(f"{value!r} is not between {rate_text(self._lowest)} and {rate_text(RATE_MAX)}.", param, ctx)
+        if rate % RATE_STEP:
+            self.fail(f"{value!r} is not a multiple of {rate_text(RATE_STEP)}.", param, ctx)
+        return rate.normalize() or Decimal(0)
+
+
+def rate_text(rate: Decimal) -> str:
+    """A fraction in percent, as `Rate` reads it."""
+    return f"{rate.scaleb(2).normalize():f}%"

@@ -15,13 +15,14 @@ from seriatim import Client, ClientConfig, administer
 from seriatim._transport.control import local_processes
 from seriatim.auth.keys import write_key
 from seriatim.client import fetch_instruments
-from seriatim.engine import AmendInstrument, AssignCalendar, Instrument, InstrumentTable, TradingPhase
+from seriatim.engine import AmendInstrument, AssignCalendar, Funds, Instrument, InstrumentTable, TradingPhase
 from seriatim.engine.calendars import HOLIDAY
 from seriatim.errors import CommandRejected, ConfigError, LogonRefused
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.http.keys import hash_of, new_secret
 from seriatim.tools.options.venue_file import command_named
 from seriatim.venue.file import VenueFile, read_venue_file
+from seriatim.venue.funds_plan import FundsPlanner
 from seriatim.venue.listing import InstrumentEntry, Listing, plan_steps
 from seriatim.venue.settings_files import SettingsFiles, create_keys, settings_files
 from tests.command_line import output_of
@@ -148,7 +149,9 @@ def test_an_edited_table_amends_an_instrument_but_a_stale_table_reverts_nothing(
 
     def commands(previous: Listing | None, retired: dict[int, int | None]) -> list[object]:
         table = InstrumentTable([first.terms(1), second.terms(2)], retired)
-        return [command for _, command in plan_steps(Listing((first,)), previous, table)]
+        return [
+            command for _, command in plan_steps(Listing((first,)), previous, table, FundsPlanner(Funds(), pytest.fail))
+        ]
 
     assert commands(None, {1: 2}) == [AssignCalendar(2)]
     assert commands(None, {1: 2, 2: None}) == commands(Listing((first,)), {1: 2}) == []

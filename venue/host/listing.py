@@ -15,14 +15,10 @@ from seriatim.cluster.settings.store import SettingsStore
 from seriatim.cluster.status import local_tls
 from seriatim.config import ClientConfig
 from seriatim.errors import ConfigError, NoAnswer, SeriatimError
-from seriatim.journal import JournalReader
 from seriatim.journal.storage.sync_marker import is_in_sync
-from seriatim.sequencer.recovery.replay import remaining_blocks, replay
-from seriatim.sequencer.recovery.snapshot_store import restore_replica
-from seriatim.sequencer.settings import venue_settings
 from seriatim.venue.file import VenueFile
-from seriatim.venue.host.edits import Digests, additions, digests_of, never_applied, plan_edits
-from seriatim.venue.listing import FIRST_INSTRUMENT, Listing, Step, send_steps
+from seriatim.venue.host.edits import Digests, additions, digests_of, never_applied, plan_edits, user_fees
+from seriatim.venue.listing import FIRST_INSTRUMENT, Listing, Step, funds_planner, send_steps
 
 log = Log("seriatim.up")
 
@@ -72,18 +68,24 @@ class HostListing:
         if not is_in_sync(self._member.journal):
             raise NoAnswer("instruments and calendars need a member that has caught up with a leader; try again")
         versions, table = self._record({}), fetch_instruments(self._operator())
+        listing = self._with_removals(listing)
+        planner = funds_planner(listing, self._operator(), self._member.journal)
         if self._baseline is None:
-            chosen = additions(listing, table, self._calendars() if listing.calendars else ())
+            chosen = additions(listing, table, planner, versions)
         else:
             chosen = set(edits) if is_reload else never_applied(edits, versions)
         if outdated := [name for name in edits if name not in chosen and versions.get(name, [])[-1:] != [edits[name]]]:
             log.warning("the venue file may be outdated; the cluster's settings stay", ignored=", ".join(outdated))
-        steps = plan_edits(listing, chosen, table, is_reload=is_reload)
+        steps = plan_edits(listing, chosen, table, planner, is_reload=is_reload)
         return partial(self._apply, steps, {name: edits[name] for name in chosen}, edits)
 
-    def _edits(self, listing: Listing) -> Digests:
+    def _with_removals(self, listing: Listing) -> Listing:
         baseline = self._baseline or {}
-        return {name: digest for name, digest in digests_of(listing).items() if baseline.get(name) != digest}
+        return listing.clearing({user for user in listing.users_without_rates if user_fees(user) in baseline})
+
+    def _edits(self, listing: Listing) -> Digests:
+        baseline, digests = self._baseline or {}, digests_of(self._with_removals(listing))
+        return {name: digest for name, digest in digests.items() if baseline.get(name) != digest}
 
     def _apply(self, steps: list[Step], applied: Digests, edits: Digests) -> None:
         if steps:
@@ -99,12 +101,3 @@ class HostListing:
         tls = local_tls(self._cluster, [self._member])
         with Source(self._cluster, self._member.id, tls, CALL_TIMEOUT_S, threading.Event()) as source:
             return source.call("record listing", applied=applied)["versions"]
-
-    def _calendars(self) -> set[str]:
-        """The names of the venue's calendars, which no query returns."""
-        with (
-            JournalReader(self._member.journal) as reader,
-            restore_replica(reader, self._operator().key, log) as replica,
-        ):
-            replay(remaining_blocks(reader), replica)
-            return {calendar.name for calendar in venue_settings(replica).engine.calendars}

@@ -63,4 +63,4 @@ def check_venue_file(host: Host, venue: VenueFile) -> None:
         raise ConfigError(f"{VENUE_FILE}: a member's channels are in {host.file}; remove ingress from [node]")
     is_for_member = venue.listing != Listing() or {"node", "marketdata", "user"} & {*venue.options, *venue.embedded}
     if is_for_member and not isinstance(host.node, MemberConfig):
-        warn(f"{VENUE_FILE}: a standby applies no [node], [marketdata], user, instrument or calendar to the cluster")
+        warn(f"{VENUE_FILE}: a standby applies no [node], [marketdata], user, asset, instrument or calendar")

@@ -1,0 +1,172 @@
+"""The assets and fees of a venue file, applied to an engine."""
+
+import re
+import tomllib
+from decimal import Decimal
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+from structlog.testing import capture_logs
+
+from seriatim.engine import (
+    Asset,
+    Command,
+    Deposit,
+    Engine,
+    FundedInstrument,
+    Instrument,
+    NewOrder,
+    Rejected,
+    SetFees,
+    SetHalt,
+    Side,
+    TradingPhase,
+)
+from seriatim.engine.open_orders import live_orders
+from seriatim.engine.settings import settings_of
+from seriatim.errors import ConfigError
+from seriatim.sequencer.settings import VenueSettings
+from seriatim.venue.funding import check_sizes
+from seriatim.venue.funds_plan import FundsPlanner
+from seriatim.venue.host.edits import digests_of
+from seriatim.venue.listing import Listing, plan_steps, read_listing
+from tests.root.page_reader import blocks, pages
+
+EXAMPLE = next(blocks(pages()["reference/venue-file"].read_text())).text
+UNFUNDED = re.sub(r"(?m)^(base|quote|.*fee).*\n", "", EXAMPLE)
+NO_CAP = EXAMPLE.replace('fee-cap = "0.5%"', "")
+NO_USER_RATES = re.sub(r".*bp.*\n", "", EXAMPLE)
+
+
+def read(text: str) -> Listing:
+    return read_listing(tomllib.loads(text))
+
+
+class ListedEngine:
+    """An engine that was started with a file, and has one live order."""
+
+    def __init__(self, text: str = EXAMPLE) -> None:
+        self.engine, self.listing = Engine(), Listing()
+        self.load(text, is_start=True)
+        self.apply(Deposit("bank", 1, "", "BTC", 1), NewOrder(1, 1, Side.SELL, 1, 100))
+
+    def settings(self) -> VenueSettings:
+        snapshot = self.engine.snapshot()
+        return VenueSettings(0, 0, (), settings_of(snapshot), live_orders(snapshot))
+
+    def apply(self, *commands: Command) -> None:
+        for command in commands:
+            assert not isinstance(event := self.engine.apply(1, command)[0], Rejected), event
+
+    def plan(self, text: str, *, is_start: bool = False) -> list[Command]:
+        table, planner = self.settings().engine.instrument_table(), FundsPlanner(self.engine.funds(), self.settings)
+        return [command for _, command in plan_steps(read(text), None if is_start else self.listing, table, planner)]
+
+    def load(self, text: str, *, is_start: bool = False) -> None:
+        self.apply(*self.plan(text, is_start=is_start))
+        self.listing = read(text)
+
+    @property
+    def basis_points(self) -> list[Decimal]:
+        newest = self.engine.funds().instruments[-1]
+        return [10_000 * rate for rate in (newest.maker_fee, newest.taker_fee, newest.fee_cap)]
+
+
+@pytest.mark.parametrize("rate", ["10bp", "10 BPS", "+.100 %", "0.1\N{NO-BREAK SPACE}%"])
+def test_another_spelling_of_a_rate_is_no_edit(rate: str):
+    assert digests_of(read(EXAMPLE.replace("0.1%", rate))) == digests_of(read(EXAMPLE))
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "cause"),
+    [
+        ('"0.1%"', "0.001", "maker-fee.*unit"),
+        ("0.1%", "0,1%", "maker-fee.*0,1%"),
+        ("0.2%", "-0.2%", "taker-fee.*0% and 10%"),
+        ("0.2%", "0.00001%", "multiple of 0.0001%"),
+        ("0.5%", "0.15%", "0.2%.*fee-cap"),
+        ('base = "BTC"', "", "lacks base"),
+        ('base = "BTC"\nquote = "USD"', "", "maker-fee.*lacks base"),
+        ('"USD"', '"usd"', r"\[asset.usd\]"),
+        ('"USD"', '"BTC"', "both BTC"),
+        ("= 10", "= 2", "10 decimals.*lot size 1 .*tick size 1000000"),
+        ("= 8", "= 6", "8 decimals.*0.000001"),
+        ("= 8", "= true", "0 to 18"),
+        ("= 8", "= 8\nbalance = 1", "'balance'"),
+        ("asset.USD", "asset.USD.e", '"USD.e"'),
+        ('taker-fee = "5bp"', "", "user.alice.*both"),
+    ],
+)
+def test_a_mistake_is_refused_with_its_cause(old: str, new: str, cause: str):
+    with pytest.raises(ConfigError, match=cause):
+        read(EXAMPLE.replace(old, new))
+
+
+SIZES = st.builds(Decimal.scaleb, st.sampled_from([1, 2, 25, 30, 333]).map(Decimal), st.integers(-8, 1))
+
+
+@settings(max_examples=60)
+@given(SIZES, SIZES, st.integers(0, 10), st.integers(0, 12))
+def test_sizes_are_refused_exactly_if_the_engine_rejects_them(tick: Decimal, lot: Decimal, base: int, quote: int):
+    engine, terms, assets = Engine(), Instrument(1, "X", tick, lot), (Asset("B", base), Asset("Q", quote))
+    events = [engine.apply(1, command)[0] for command in (*assets, FundedInstrument(terms, "B", "Q"))]
+    if isinstance(events[-1], Rejected):
+        with pytest.raises(ConfigError):
+            check_sizes(terms, *assets)
+    else:
+        check_sizes(terms, *assets)
+
+
+def test_rates_change_within_the_cap_and_orders_stay():
+    venue = ListedEngine()
+    assert (venue.basis_points, venue.engine.funds().fees) == (
+        [10, 20, 50],
+        (SetFees("-0.0001", "0.0005", None, "alice"),),
+    )
+    venue.load(NO_CAP.replace("0.2%", "0.4%"))
+    assert venue.basis_points == [10, 40, 50]
+    venue.load(NO_USER_RATES)
+    assert (venue.basis_points, venue.engine.funds().fees, len(venue.settings().live_orders)) == ([10, 20, 50], (), 1)
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "cause"),
+    [
+        (EXAMPLE, NO_CAP.replace("0.2%", "0.6%"), "live orders.*0.5%.*0.6%"),
+        (EXAMPLE, EXAMPLE.replace("= 10", "= 12"), "asset.USD.*10 decimals"),
+        (EXAMPLE, EXAMPLE.replace('"USD"', '"EUR"').replace(".USD", ".EUR"), "BTC for USD"),
+        (EXAMPLE, UNFUNDED.replace("0.01", "0.001"), "11 decimals"),
+        (UNFUNDED, EXAMPLE, "live orders"),
+    ],
+    ids=["cap", "decimals", "assets", "sizes", "funding"],
+)
+def test_a_change_that_the_venue_would_reject_is_refused_in_advance(before: str, after: str, cause: str):
+    with pytest.raises(ConfigError, match=cause):
+        ListedEngine(before).plan(after)
+
+
+def test_an_amendment_keeps_the_rates_that_an_operator_has_set():
+    venue = ListedEngine()
+    venue.apply(SetFees(0, "0.003", 1))
+    venue.load(EXAMPLE.replace("0.01", "0.5"))
+    assert (venue.basis_points, venue.engine.funds().retired) == ([0, 30, 50], {1})
+
+
+@pytest.mark.parametrize("is_halted", [False, True])
+def test_a_successor_takes_no_order_before_it_is_funded(is_halted: bool):
+    venue = ListedEngine(UNFUNDED.replace("0.01", "0.001"))
+    venue.apply(SetHalt(1, on=is_halted))
+    for command in venue.plan(EXAMPLE):
+        venue.apply(command)
+        assert isinstance(venue.engine.apply(1, NewOrder(2, 2, Side.BUY, 1, 1))[0], Rejected)
+    assert venue.basis_points == [10, 20, 50]
+    assert (venue.settings().engine.instruments[-1].phase == TradingPhase.HALT) == is_halted
+
+
+def test_a_start_reports_an_outdated_cap_kept_rates_and_an_unfunded_market():
+    venue = ListedEngine()
+    with capture_logs() as logs:
+        venue.load(NO_USER_RATES.replace("0.5%", "1%") + "[instrument.ETH]\ntick-size = 1\nlot-size = 1", is_start=True)
+    assert (logs[0]["instrument"], logs[1]["table"], logs[2]["users"]) == ("BTC/USD", "[instrument.ETH]", "alice")
+    assert venue.basis_points == [10, 20, 50]
