@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from seriatim._common.pickles import loads_older_pickles
+from seriatim.engine.funds import Funds, funds_of
 from seriatim.engine.open_orders import LiveOrders, live_orders
 from seriatim.engine.sections import Sections
 from seriatim.engine.settings import Settings, settings_of
@@ -62,6 +63,7 @@ class VenueSettings:
     engine: Settings
     live_orders: tuple[LiveOrders, ...] = ()
     """The live orders in the books, by owner."""
+    funds: Funds = Funds()  # noqa: RUF009 - it is frozen
 
 
 def venue_settings(replica: Replica) -> VenueSettings:
@@ -70,7 +72,7 @@ def venue_settings(replica: Replica) -> VenueSettings:
     sections = Sections(memoryview(replica.save(bytes(CLUSTER_ID_BYTES))), MAGIC)
     sessions = session_settings(sections, state.logic_version)
     engine = sections.payload(b"ENGN")
-    return VenueSettings(state.seq, state.time_ns, sessions, settings_of(engine), live_orders(engine))
+    return VenueSettings(state.seq, state.time_ns, sessions, settings_of(engine), live_orders(engine), funds_of(engine))
 
 
 def session_settings(snapshot: Sections, logic_version: int) -> tuple[SessionSettings, ...]:

@@ -3,13 +3,26 @@
 import click
 
 from seriatim.engine import RiskScope
-from seriatim.tools.admin import calendar, credentials, fix_session, halt, instrument, limits, reload, show, trade, user
+from seriatim.tools.admin import (
+    calendar,
+    credentials,
+    fees,
+    fix_session,
+    funds,
+    halt,
+    instrument,
+    limits,
+    reload,
+    show,
+    trade,
+    user,
+)
 from seriatim.tools.admin.kill_switch import kill_switch_group
 
 
 @click.group("admin")
 def command() -> None:
-    """Manage a running node: instruments, phases, risk limits, halts and kill switches.
+    """Manage a running node: instruments, phases, funds, risk limits, halts and kill switches.
 
     Each subcommand logs on, sends one command and prints the result. It needs the operator's key or the key of a user
     with the role `administer`, unless the node runs without keys. A rejected command prints the reason and exits with
@@ -32,6 +45,9 @@ def command() -> None:
 
 command.add_command(instrument.command)
 command.add_command(calendar.command)
+command.add_command(funds.asset)
+command.add_command(funds.command)
+command.add_command(fees.command)
 command.add_command(limits.command)
 command.add_command(kill_switch_group(RiskScope.SESSION, "a session"))
 command.add_command(kill_switch_group(RiskScope.ACCOUNT, "an account"))

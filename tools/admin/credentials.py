@@ -111,7 +111,7 @@ def revoke_old_user_key(*, name: str, **options: Any) -> None:
 
 @_subcommand(user, "remove desk", name_argument)
 def remove_user(*, name: str, **options: Any) -> None:
-    """Remove a user and end its logons. Live orders stay."""
+    """Remove a user and end its logons. Orders and funds stay."""
     deliver(Change("remove", "users", name), **options)
 
 
@@ -154,13 +154,13 @@ def rotate_api_key(*, name: str, file: Path, **options: Any) -> None:
 
 @_subcommand(api_key, "remove bot", name_argument)
 def remove_api_key(*, name: str, **options: Any) -> None:
-    """Remove an API key and close its WebSockets. Live orders stay."""
+    """Remove an API key and close its WebSockets. Orders and funds stay."""
     deliver(Change("remove", "http", name), **options)
 
 
 @_subcommand(fix_client, "add ACME acme.password --user desk", name_argument, file_argument, owner_option)
 def add_fix_client(*, name: str, file: Path, user: str, **options: Any) -> None:
-    """Add a client whose SenderCompID is NAME."""
+    """Add a client whose SenderCompID is NAME. A former NAME keeps its funds."""
     deliver(Change("add", "fix", name, _secret(file), _table(user=user)), **options)
 
 
@@ -172,5 +172,5 @@ def rotate_fix_password(*, name: str, file: Path, **options: Any) -> None:
 
 @_subcommand(fix_client, "remove ACME", name_argument)
 def remove_fix_client(*, name: str, **options: Any) -> None:
-    """Remove a client and log it out. Live orders stay."""
+    """Remove a client and log it out. Orders and funds stay."""
     deliver(Change("remove", "fix", name), **options)

@@ -1,9 +1,10 @@
 """Executes a `seriatim admin` command: logs on, sends it, and prints the result."""
 
 import json
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import asdict
+from decimal import Decimal
 from enum import Enum
 from functools import wraps
 from pathlib import Path
@@ -13,10 +14,19 @@ import numpy as np
 
 from seriatim.client._admin import administer, command_name
 from seriatim.config import ClientConfig
-from seriatim.engine import AmendInstrument, Command, DelistInstrument, EventKind, Instrument, events_of
+from seriatim.engine import (
+    AmendInstrument,
+    Command,
+    DelistInstrument,
+    EventKind,
+    FundedInstrument,
+    Instrument,
+    events_of,
+)
 from seriatim.engine.reasons import REJECT_TEXTS
 from seriatim.errors import CommandRejected, NoAnswer, OutcomeUnknown
 from seriatim.schemas import RejectReason
+from seriatim.tools.admin.funds_notes import explained, funds_notes
 from seriatim.tools.admin.instrument_names import resolve_symbol
 from seriatim.tools.admin.result_text import describe_result, session_warning
 from seriatim.tools.admin.session_status import SessionStatus, session_status
@@ -69,13 +79,19 @@ def execute(config: ClientConfig, command: Command, as_json: bool) -> None:
     except OutcomeUnknown as error:
         raise NoAnswer(f"no response within {config.timeout_s:g} s: {OUTCOME_UNKNOWN}") from error
     except CommandRejected as error:
+        rejection = explained(error, command, config)
         if as_json:
-            reason = RejectReason(error.reason).name if error.reason in REJECT_TEXTS else str(error.reason)
-            print(json.dumps({"command": command_name(command), "done": False, "reason": reason, "text": str(error)}))
-        raise
+            print(json.dumps(rejection_json(command, rejection)))
+        raise rejection from None
     with warn_on_interrupt():
-        session = session_status(config, command)
-    print_result(command, rows, session, as_json)
+        session, (notes, fields) = session_status(config, command), funds_notes(command, config)
+    print_result(command, rows, session, as_json, notes, **fields)
+
+
+def rejection_json(command: Command, error: CommandRejected) -> dict[str, Any]:
+    """The result of a rejected command."""
+    reason = RejectReason(error.reason).name if error.reason in REJECT_TEXTS else str(error.reason)
+    return {"command": command_name(command), "done": False, "reason": reason, "text": str(error)}
 
 
 @contextmanager
@@ -88,17 +104,24 @@ def warn_on_interrupt() -> Iterator[None]:
         raise
 
 
-def print_result(command: Command, rows: np.ndarray, session: SessionStatus | None, as_json: bool) -> None:
+def print_result(
+    command: Command,
+    rows: np.ndarray,
+    session: SessionStatus | None,
+    as_json: bool,
+    notes: Sequence[str] = (),
+    **fields: Any,
+) -> None:
     """Print the result of a command and the status of the session that it names, as JSON or as text."""
 
     def terms(_: int) -> Instrument:
-        assert isinstance(command, Instrument)
-        return command
+        assert isinstance(command, Instrument | FundedInstrument)
+        return command if isinstance(command, Instrument) else command.terms
 
     if isinstance(command, AmendInstrument | DelistInstrument):
         rows = rows[rows["kind"] != EventKind.INSTRUMENT_DEFINED]  # cannot be decoded without the definition
     events = events_of(rows[~np.isin(rows["kind"], (EventKind.OUTCOME, EventKind.SESSION_CLOSED))], terms)
-    sentences = [*describe_result(command, events), *session_warning(command, session)]
+    sentences = [*describe_result(command, events), *session_warning(command, session), *notes]
     if not as_json:
         for sentence in sentences:
             print_line(sentence)
@@ -106,7 +129,7 @@ def print_result(command: Command, rows: np.ndarray, session: SessionStatus | No
     seq, time_ns = int(rows[0]["seq"]), int(rows[0]["time_ns"])
     event_objects = [{"event": type(event).__name__, **asdict(event)} for event in events]
     header = {"command": command_name(command), "done": True, "seq": seq, "time_ns": time_ns}
-    result = {**header, "events": event_objects, "text": sentences}
+    result = {**header, "events": event_objects, "text": sentences, **fields}
     print(json.dumps(plain(result if session is None else {**result, "session_state": session})))
 
 
@@ -121,5 +144,7 @@ def plain(value: Any) -> Any:
             return value.name
         case bool() | int() | str() | None:
             return value
+        case Decimal():
+            return f"{value:f}"
         case _:
             return str(value)

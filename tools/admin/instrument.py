@@ -4,6 +4,7 @@ from dataclasses import replace
 from datetime import UTC, datetime, tzinfo
 from decimal import Decimal
 from functools import partial
+from typing import Any
 
 import click
 
@@ -13,6 +14,7 @@ from seriatim.engine import ClearSchedule, Instrument, SchedulePhase, SetInstrum
 from seriatim.errors import ConfigError
 from seriatim.tools.admin import life_cycle
 from seriatim.tools.admin.execution import Action, execute, sends_command
+from seriatim.tools.admin.fees import define_funded, funding_from, funding_options
 from seriatim.tools.admin.instrument_names import BySymbol, InstrumentName, resolve_terms
 from seriatim.tools.admin.param_types import ID, LOTS, PhaseName, Zone, next_time_ns, ticks, ticks_times_lots
 from seriatim.tools.admin.result_text import HOUR_NS
@@ -46,18 +48,24 @@ for subcommand in life_cycle.COMMANDS:
 @click.argument("symbol", type=Symbol())
 @option("--tick-size", type=Price(), metavar="SIZE", required=True, help="Price increment, such as 0.01.")
 @option("--lot-size", type=Price(), metavar="SIZE", required=True, help="Quantity increment, such as 1.")
+@funding_options
 @sends_command
-def define_command(instrument: int, symbol: str, tick_size: Decimal, lot_size: Decimal) -> Instrument:
+def define_command(
+    instrument: int, symbol: str, tick_size: Decimal, lot_size: Decimal, **options: Any
+) -> Instrument | Action:
     """Define an instrument with the numeric ID INSTRUMENT and a SYMBOL of up to 16 characters.
 
     It starts in continuous trading. Repeating a definition changes nothing; a different definition for the same ID is
-    rejected.
+    rejected. Assets can be added later, and the fee cap changed, while the instrument has no live orders.
 
     \b
     Examples:
       seriatim admin instrument define 1 OAK --tick-size 0.01 --lot-size 1
+      seriatim admin instrument define 2 BTC/USD --tick-size 0.01 \\
+          --lot-size 0.00000001 --base BTC --quote USD --taker-fee 0.2%
     """
-    return Instrument(instrument, symbol, tick_size, lot_size)
+    terms, funding = Instrument(instrument, symbol, tick_size, lot_size), funding_from(options)
+    return partial(define_funded, terms, funding) if funding else terms
 
 
 @command.command("rules", short_help="Set the price band, collar and order size limits.")

@@ -13,8 +13,9 @@ import click
 from seriatim.client import administer, fetch_instruments
 from seriatim.config import ClientConfig
 from seriatim.engine import AmendInstrument, DelistInstrument, InstrumentTable
-from seriatim.errors import CommandRejected, NoRecorder
+from seriatim.errors import CommandRejected, ConfigError, NoRecorder
 from seriatim.tools.admin.execution import Action, execute, plain, sends_command
+from seriatim.tools.admin.fees import define_funded, funding_from, funding_options
 from seriatim.tools.admin.instrument_file import InstrumentRow, plan_listing, read_instruments, unused_columns
 from seriatim.tools.admin.instrument_names import BySymbol, resolve_terms
 from seriatim.tools.admin.param_types import ID
@@ -23,6 +24,7 @@ from seriatim.tools.admin.targets import INSTRUMENT
 from seriatim.tools.options.param_types import NonEmptyPath
 from seriatim.tools.options.shared import option
 from seriatim.tools.output.tables import print_line
+from seriatim.venue.funding import optional_funds
 from seriatim.venue.operator_session import operator_client
 from seriatim.venue.values import Price, Symbol
 
@@ -33,19 +35,27 @@ NEW_ID = option("--new-id", type=ID, help="An unused ID above the current one. [
 @click.argument("symbol", type=Symbol())
 @option("--tick-size", type=Price(), metavar="SIZE", required=True, help="Price increment, such as 0.01.")
 @option("--lot-size", type=Price(), metavar="SIZE", required=True, help="Quantity increment, such as 1.")
+@funding_options
 @sends_command
-def add_command(symbol: str, tick_size: Decimal, lot_size: Decimal) -> Action:
+def add_command(symbol: str, tick_size: Decimal, lot_size: Decimal, **options: Any) -> Action:
     """List SYMBOL under the next free ID. It starts in continuous trading. This needs a recorder.
 
     \b
     Examples:
       seriatim admin instrument add ASH --tick-size 0.01 --lot-size 1
+      seriatim admin instrument add BTC/USD --tick-size 0.01 \\
+          --lot-size 0.00000001 --base BTC --quote USD --taker-fee 0.2%
     """
+    funding = funding_from(options)
 
     def add(config: ClientConfig, as_json: bool) -> None:
         table = fetch_instruments(config)
         missing = plan_listing([InstrumentRow(symbol, tick_size, lot_size)], table, relist=True)
-        execute(config, missing[0] if missing else table[symbol], as_json)
+        terms = missing[0] if missing else table[symbol]
+        if funding:
+            define_funded(terms, funding, config, as_json)
+        else:
+            execute(config, terms, as_json)
 
     return add
 
@@ -76,6 +86,12 @@ def _import(rows: list[InstrumentRow], unused: list[str], dry_run: bool, config:
             raise NoRecorder(f"{error}, or give every row an id") from error
         table = InstrumentTable(())
     missing = plan_listing(rows, table)
+    asset_column = next((name for name in unused if name.lower().startswith(("base", "quote"))), None)
+    if missing and asset_column and (funds := optional_funds(config)) and funds.assets:
+        raise ConfigError(
+            f"an import lists instruments without a funds check; remove the column {asset_column!r}, or use "
+            "`seriatim admin instrument add` or venue.toml"
+        )
     if missing and not dry_run:
         with operator_client(config) as client:
             for terms in missing:

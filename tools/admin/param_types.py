@@ -162,3 +162,14 @@ def _time_of_day(text: str, *, has_date: bool) -> time:
     if is_range or abs(utc_offset) > OFFSET_MAX:
         raise ValueError(text)
     return time_of_day
+
+
+class Amount(click.ParamType):
+    """A positive amount of an asset. A comma is refused, because it may separate thousands or decimals."""
+
+    name = "amount"
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Decimal:
+        if not re.fullmatch(r"[0-9]{1,19}|[0-9]{0,19}\.[0-9]{1,18}", value) or not Decimal(value):
+            self.fail(f"{value!r} is not an amount above 0 with up to 18 decimals, such as 1250.50.", param, ctx)
+        return Decimal(value)

@@ -6,16 +6,19 @@ from collections.abc import Iterable, Sequence
 from seriatim.engine import (
     Administered,
     AmendInstrument,
+    Asset,
     BustTrade,
     CancelOn,
     ClearSchedule,
     Command,
     DelistInstrument,
     Event,
+    FundedInstrument,
     Instrument,
     PhaseChanged,
     RiskScope,
     SchedulePhase,
+    SetFees,
     SetHalt,
     SetInstrumentRules,
     SetKillSwitch,
@@ -29,8 +32,9 @@ from seriatim.engine import (
     UserAction,
 )
 from seriatim.tools.admin.session_status import SessionStatus
+from seriatim.tools.admin.wallet_owners import exact_name
 from seriatim.tools.output.labels import utc
-from seriatim.venue.values import phase_name
+from seriatim.venue.values import phase_name, rate_text
 
 INSTRUMENTS_LISTED_MAX = 8
 """Maximum number of instruments listed individually; more are only counted."""
@@ -47,11 +51,11 @@ USER_RESULTS: dict[int, str] = {
 }
 
 
-def describe_result(command: Command, events: Sequence[Event]) -> Iterable[str]:  # noqa: C901  one arm for each command
+def describe_result(command: Command, events: Sequence[Event]) -> Iterable[str]:  # noqa: C901, PLR0912  one arm each
     """Yield the result as lines of text."""
     match command:
         case Instrument(number, symbol, tick_size, lot_size):
-            yield f"instrument {number} is {symbol}: tick size {tick_size}, lot size {lot_size}"
+            yield f"instrument {number} is {symbol}: tick size {tick_size:f}, lot size {lot_size:f}"
         case AmendInstrument(instrument, successor):
             yield f"instrument {instrument} continues as instrument {successor.id}; its orders are being cancelled"
             yield from describe_result(successor, events)
@@ -80,6 +84,25 @@ def describe_result(command: Command, events: Sequence[Event]) -> Iterable[str]:
             yield f"{owner_text(scope, owner)} is {'killed' if engaged else 'released'}: {effect}"
         case SetUserStatus():
             yield from user_status(command, events)
+        case Asset() | FundedInstrument() | SetFees():
+            yield from funding(command)
+
+
+def funding(command: Asset | FundedInstrument | SetFees) -> Iterable[str]:
+    """Describe an asset, or the assets and rates that a command has set."""
+    if isinstance(command, Asset):
+        yield f"asset {command.name} has {command.decimals} decimals"
+        return
+    maker, taker = command.maker_fee, command.taker_fee
+    rates = "cleared" if maker is None or taker is None else f"maker {rate_text(maker)}, taker {rate_text(taker)}"
+    if isinstance(command, FundedInstrument):
+        yield from describe_result(command.terms, ())
+        yield f"it trades {command.base} for {command.quote}; fees: {rates}, cap {rate_text(command.fee_cap)}"
+        return
+    scope = "all instruments" if command.instrument is None else f"instrument {command.instrument}"
+    if (owner := command.owner) is not None:
+        scope = f"{'that tenant' if owner.startswith('t ') else exact_name(owner)} in {scope}"
+    yield f"fees of {scope}: {rates}"
 
 
 def user_status(command: SetUserStatus, events: Sequence[Event]) -> Iterable[str]:

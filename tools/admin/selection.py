@@ -74,7 +74,7 @@ def unknown_id_errors(settings: VenueSettings, selection: Selection) -> Iterator
     defined = {entry.terms.id for entry in settings.engine.instruments}
     opened = {entry.id for entry in settings.sessions}
     known = {(entry.scope, entry.id) for entry in settings.engine.owners}
-    known |= {(RiskScope.ACCOUNT, entry.account) for entry in settings.live_orders}
+    known |= {(RiskScope.ACCOUNT, entry.account) for entry in (*settings.live_orders, *settings.funds.balances)}
     for selected_id in sorted(selection.instruments - defined):
         yield f"instrument {selected_id} is not defined"
     for scope, selected_id in sorted(selection.owners - known):

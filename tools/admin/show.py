@@ -8,17 +8,21 @@ import click
 
 from seriatim.auth.keys import read_key
 from seriatim.dataset.times import Moment
+from seriatim.engine import Funds
 from seriatim.errors import ConfigError
 from seriatim.journal import Meta
 from seriatim.journal.storage.lock import is_locked
 from seriatim.journal.storage.sync_marker import is_in_sync
 from seriatim.sequencer.settings import VenueSettings, venue_settings
+from seriatim.tools.admin.execution import plain
+from seriatim.tools.admin.funds_report import Report, funds_report, report_tables
 from seriatim.tools.admin.instrument_names import InstrumentName, resolve_history
 from seriatim.tools.admin.owner_names import OwnerNames
 from seriatim.tools.admin.param_types import ID
 from seriatim.tools.admin.selection import Selection, selected, unknown_id_errors
 from seriatim.tools.admin.settings_json import as_json_object
 from seriatim.tools.admin.settings_tables import settings_tables
+from seriatim.tools.admin.wallet_owners import exact_name
 from seriatim.tools.journal.inspect import journal_info
 from seriatim.tools.journal.options import FROM, JOURNAL, KEY_FILE
 from seriatim.tools.journal.state import replayed_journal, replica_at
@@ -54,8 +58,8 @@ def command(
     """Show a venue's settings by replaying the journal in directory JOURNAL.
 
     Lists instruments with their phases, rules and schedules; limits and their usage; kill switches; positions; live
-    orders; disabled and killed users; and sessions. The node may be running but is not contacted. Prices are in the
-    instrument's currency and quantities in lots.
+    orders; disabled and killed users; sessions; and funds. The node may be running but is not contacted. Prices are in
+    the instrument's currency and quantities in lots.
 
     --instrument, --session and --account filter the output. --instrument also shows who has a position or orders in it.
     An unknown instrument, session or account is an error (exit code 1).
@@ -77,15 +81,33 @@ def command(
     instrument_ids = resolve_history(instruments, settings.engine.instrument_table())
     selection = Selection(instrument_ids, frozenset(sessions), frozenset(accounts))
     filtered, names = selected(settings, selection), OwnerNames(settings)
+    funds = _selected_funds(settings.funds, selection, names)
     if as_json:
-        print(json.dumps(as_json_object(filtered, names)))
+        print(json.dumps(as_json_object(filtered, names) | ({"funds": plain(funds)} if settings.funds.assets else {})))
     else:
         print_line(f"{folder} after seq {settings.seq:,}" + (f", {utc(settings.time_ns)} UTC" if settings.seq else ""))
         terms = {instrument.terms.id: instrument.terms for instrument in settings.engine.instruments}
         for table in settings_tables(filtered, terms, names, everything=selection.everything):
             console.print(table)
+        for table in report_tables(funds):
+            console.print(table, crop=False)
     if missing := list(unknown_id_errors(settings, selection)):
         raise ConfigError("; ".join(missing))
+
+
+def _selected_funds(funds: Funds, selection: Selection, names: OwnerNames) -> Report:
+    def name_of(owner: str) -> str:
+        label = names.of(owner).tenant
+        return exact_name(owner) if label in ("", owner) else f"tenant:{label}"
+
+    if not selection.everything:
+        funds = Funds(
+            instruments=tuple(each for each in funds.instruments if each.terms.id in selection.instruments),
+            fees=tuple(each for each in funds.fees if each.instrument in selection.instruments),
+            balances=tuple(each for each in funds.balances if each.account in selection.accounts),
+            retired=funds.retired,
+        )
+    return funds_report(funds, name_of)
 
 
 def _warn_if_stale(folder: Path) -> None:

@@ -21,6 +21,8 @@ def bust_command(trade_id: int) -> BustTrade:
     Both parties are notified and their positions are reversed. Orders do not change, nor the last price on which
     stops trigger; market data statistics and bars are corrected. Only the last 65,536 trades can be voided.
 
+    Funds and fees are returned, even if they have been spent. With a recorder, it lists the wallets in deficit.
+
     \b
     Examples:
       seriatim admin trade bust 4711

@@ -96,7 +96,7 @@ def user_options(peers: str) -> Callable[[F], F]:
         "--users",
         "users_file",
         type=FILE,
-        help="TOML file of further users, with key-file and roles (trade, administer, observe, gateway, publish).",
+        help="TOML file of users, with key-file and roles (trade, administer, treasury, observe, gateway, publish).",
     )
     return stacked(key_file, users)
 
