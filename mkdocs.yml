@@ -58,6 +58,7 @@ nav:
       - guides/messages.md
       - guides/recorder.md
       - guides/instruments.md
+      - guides/funds.md
       - guides/sinks.md
       - guides/journal-questions.md
       - guides/moments.md

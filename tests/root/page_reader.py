@@ -19,6 +19,7 @@ from typing import NamedTuple, Self
 import click
 
 from seriatim.tools.main import cli
+from tests.waiting import wait_for
 
 ROOT = Path(__file__).parents[2]
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.DOTALL | re.MULTILINE)
@@ -150,6 +151,14 @@ class Reader:
         printed = self._run_to_completion([sys.executable, "-c", block.text])
         if block.prints is not None:
             assert [line for line in printed.splitlines() if "[info" not in line] == block.prints, printed
+
+    def start_venue(self, line: str) -> None:
+        """Run a line with `seriatim up`, which `run` skips, until the venue serves."""
+        self.lock_ports()
+        with (printed := self.folder / "venue-output").open("w") as output:
+            venue = subprocess.Popen(line.split(), cwd=self.folder, env=self.environment, stdout=output, text=True)
+        self.servers.append(venue)
+        wait_for(lambda: "Ctrl-C" in printed.read_text() or venue.poll() is not None)
 
     def stop_servers(self, keep: int = 0) -> None:
         """Interrupt all but the first `keep` servers, newest first. Raise AssertionError if one has failed."""

@@ -8,6 +8,7 @@ import click
 import pytest
 from page_reader import BLOCK, Reader, blocks, pages, parse
 
+from tests.command_line import output_of
 from tests.dataset.scripted_day import trading_day
 from tests.golden.test_golden import unpacked
 
@@ -23,11 +24,14 @@ PAGES_NEEDING_A_JOURNAL = {
 }
 """Pages that assume an existing `my-journal` with trades."""
 
+FUNDS_GUIDE = "guides/funds"
 INLINE_COMMAND = re.compile(r"`seriatim ([^`…|]+)`")
 
 
 @pytest.mark.timeout(600)
-@pytest.mark.parametrize("page", [name for name, path in pages().items() if any(blocks(path.read_text()))])
+@pytest.mark.parametrize(
+    "page", [name for name, path in pages().items() if any(blocks(path.read_text())) and name != FUNDS_GUIDE]
+)
 def test_the_examples_of_a_page_run_as_shown(page: str, tmp_path: Path):
     if page in PAGES_NEEDING_A_JOURNAL:
         unpacked("numbered", tmp_path).rename(tmp_path / "my-journal")
@@ -39,6 +43,22 @@ def test_the_examples_of_a_page_run_as_shown(page: str, tmp_path: Path):
         (tmp_path / "quotes.xml").write_text(schema)
     with Reader(tmp_path) as reader:
         for block in blocks(pages()[page].read_text()):
+            reader.run(block)
+        reader.stop_servers()
+
+
+def test_ten_commands_open_a_funded_market_with_the_balances_shown(tmp_path: Path):
+    page = pages()[FUNDS_GUIDE].read_text()
+    first, *others = blocks(page)
+    up, *commands = first.text.replace("\\\n", " ").splitlines()
+    assert len([up, *commands]) <= 10
+    with Reader(tmp_path) as reader:
+        reader.start_venue(up)
+        reader.run(first)
+        table = next(text for language, text in BLOCK.findall(page) if language == "text")
+        printed = output_of(*commands[-1].split()[1:], "--aeron-dir", reader.aeron_dir)
+        assert " ".join(table.split()) in " ".join(printed.split()), printed
+        for block in others:
             reader.run(block)
         reader.stop_servers()
 
