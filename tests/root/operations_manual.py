@@ -93,6 +93,16 @@ TESTED_ELSEWHERE = {
     "seriatim admin calendar assign equities 1": (
         "cluster/test_routine_changes.py::test_no_change_disconnects_another_client_or_loses_an_order"
     ),
+    **{
+        f"seriatim admin {command}": (
+            "tools/admin/test_funds.py::test_own_rates_apply_and_a_bust_reports_the_deficits_that_it_leaves"
+        )
+        for command in (
+            "asset define BTC --decimals 8",
+            "fees set 1 --maker-fee 0 --taker-fee 0.1%",
+            "funds deposit alice 1 BTC",
+        )
+    },
     "seriatim admin fix-session disconnect DESK": (
         "gateways/fix/test_sessions.py::test_an_operator_lists_disconnects_and_renumbers_a_session"
     ),
