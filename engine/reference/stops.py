@@ -4,12 +4,12 @@ from dataclasses import dataclass
 
 from seriatim.engine.events import Triggered
 from seriatim.engine.reference.cancelling import cancel, cancel_expired
-from seriatim.engine.reference.matching import collar, execute, within
+from seriatim.engine.reference.matching import collar, execute, tradable_quantity, within
 from seriatim.engine.reference.risk_checks import exceeds_value_limit, has_funds
 from seriatim.engine.state.engine_state import EngineState
 from seriatim.engine.state.order import Order
 from seriatim.engine.state.task import Task, start_task
-from seriatim.schemas import CancelReason, Side, TradingPhase
+from seriatim.schemas import CancelReason, Side, TimeInForce, TradingPhase
 
 
 def reached(state: EngineState, order: Order) -> bool:
@@ -40,10 +40,21 @@ def trigger(state: EngineState, order: Order) -> bool:
     if order.price is None and exceeds_value_limit(state, order):
         cancel(state, order, CancelReason.VALUE_ABOVE_MAXIMUM)
         return False
-    if order.price is None and order.side == Side.BUY and not has_funds(state, order):
+    if (
+        order.price is None
+        and order.side == Side.BUY
+        and not has_funds(state, order)
+        and not _is_unfillable(state, order)
+    ):
         cancel(state, order, CancelReason.INSUFFICIENT_FUNDS)
         return False
     return execute(state, order)
+
+
+def _is_unfillable(state: EngineState, order: Order) -> bool:
+    """Return True for a fill-or-kill market order that cannot be filled, whatever its funds."""
+    limit = collar(state, order.instrument, order.side)
+    return order.time_in_force == TimeInForce.FILL_OR_KILL and tradable_quantity(state, order, limit) < order.leaves
 
 
 @dataclass(eq=False)

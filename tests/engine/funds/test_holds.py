@@ -92,6 +92,13 @@ def test_a_stop_market_buy_holds_nothing_and_is_checked_at_its_trigger(market, q
     assert market.wallets("ann") == wallets
 
 
+@pytest.mark.parametrize(("quantity", "reason"), [(90, "INSUFFICIENT_FUNDS"), (91, "UNFILLED")])
+def test_a_trigger_checks_fill_or_kill_before_the_funds(market, quantity, reason):
+    market.cross()
+    market.sell(2, 90, 200)
+    assert market.buy(1, quantity, stop_price=100, time_in_force=FOK)[-1] == f"1 cancelled {quantity}: {reason}"
+
+
 @pytest.mark.parametrize(("rules", "held"), [({}, " (21.00)"), ({"collar": 5}, "")])
 def test_a_triggered_stop_limit_keeps_its_hold_unless_it_is_cancelled(market, rules, held):
     market.rules(**rules)
