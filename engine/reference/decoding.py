@@ -33,6 +33,7 @@ from seriatim.engine.commands import (
 from seriatim.engine.funds_commands import Asset, Deposit, SetFees, SettleWithdrawal, Transfer, Withdraw
 from seriatim.engine.reference.nulls import without_nulls
 from seriatim.engine.state.rejection import check
+from seriatim.engine.state.snapshot.packing import decode_optional
 from seriatim.engine.state.timetable import name_of
 from seriatim.engine.state.validation import instrument
 from seriatim.schemas import RejectReason
@@ -95,12 +96,13 @@ def rules(instrument_id: int, *values: int) -> SetInstrumentRules:
 def new_order(*fields: Any) -> NewOrder:
     """Build a plain order from its message fields."""
     cl_ord_id, price, quantity, instrument_id, account, side, ord_type, time_in_force = fields
-    return NewOrder(cl_ord_id, instrument_id, side, quantity, price, ord_type, time_in_force, account)
+    return NewOrder(cl_ord_id, instrument_id, side, quantity, decode_optional(price), ord_type, time_in_force, account)
 
 
 def new_order_extended(*fields: Any) -> NewOrder:
     """Build an extended order. Unknown instruction bits are kept in `post_only`, so that the order is rejected."""
     cl_ord_id, price, stop, quantity, display, minimum, expire = fields[:7]
+    price, stop, display, minimum, expire = map(decode_optional, (price, stop, display, minimum, expire))
     instrument_id, account, group, side, ord_type, time_in_force, instructions, prevention = fields[7:]
     return NewOrder(
         cl_ord_id,
@@ -222,4 +224,5 @@ def decode(body: bytes, logic_version: int = 4) -> Command:
         layout = "<IBI"  # with the optional account
     if template == CONFIGURE_SESSION and block_length >= 9:
         layout = "<Bq"  # with the optional grace period
-    return without_nulls(BUILDERS[template](*struct.unpack_from(layout, body, 8)), template)
+    command = BUILDERS[template](*struct.unpack_from(layout, body, 8))
+    return command if isinstance(command, NewOrder) else without_nulls(command, template)

@@ -1,6 +1,6 @@
 """SBE null values of command fields."""
 
-from dataclasses import fields, replace
+from dataclasses import replace
 
 from seriatim.engine.commands import (
     ALL_INSTRUMENTS,
@@ -45,6 +45,5 @@ NULLS: dict[type, dict[str, int]] = {
 def without_nulls(command: Command, template: int) -> Command:
     """Return the command with None in place of each null value of this template."""
     nulls = {} if template == CommandKind.REPLACE_ORDER else NULLS.get(type(command), {})
-    names = [field.name for field in fields(command) if field.name in nulls]
-    changed = {name: None for name in names if getattr(command, name) == nulls[name]}
+    changed = {name: None for name, null in nulls.items() if getattr(command, name, None) == null}
     return replace(command, **changed) if changed else command

@@ -14,8 +14,10 @@ from seriatim.engine.state.enum_sets import (
     AUCTION_ONLY,
     OLD_ORD_TYPES,
     OLD_TIMES_IN_FORCE,
+    ORD_TYPES,
     PRICED_TYPES,
     RESTING_TIMES_IN_FORCE,
+    TIMES_IN_FORCE,
     is_member,
 )
 from seriatim.engine.state.limits import ICEBERG_SLICES_MAX, PRICE_MAX, QUANTITY_MAX
@@ -91,9 +93,9 @@ def check_values(state: EngineState, request: NewOrder) -> None:
     """Check each field of a new order, alone and against the others."""
     check(is_member(request.side, Side), RejectReason.INVALID_SIDE)
     is_legacy = state.logic_version < 3
-    check(request.ord_type in (OLD_ORD_TYPES if is_legacy else set(OrdType)), RejectReason.INVALID_ORD_TYPE)
+    check(request.ord_type in (OLD_ORD_TYPES if is_legacy else ORD_TYPES), RejectReason.INVALID_ORD_TYPE)
     check(
-        request.time_in_force in (OLD_TIMES_IN_FORCE if is_legacy else set(TimeInForce)),
+        request.time_in_force in (OLD_TIMES_IN_FORCE if is_legacy else TIMES_IN_FORCE),
         RejectReason.INVALID_TIME_IN_FORCE,
     )
     if request.time_in_force in AUCTION_ONLY:

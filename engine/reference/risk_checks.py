@@ -13,6 +13,8 @@ from seriatim.schemas import RejectReason, RiskScope, Side
 
 def check_risk(state: EngineState, proposed: Order) -> None:
     """Check the session's limits, then those of its user's account. An amended order replaces the original."""
+    if not state.risks.keys() & {(RiskScope.SESSION, proposed.session), (RiskScope.ACCOUNT, proposed.account)}:
+        return
     user = state.user(proposed.session)
     others = [order for order in state.live.values() if order.order_id != proposed.order_id]
     owned = [order for order in others if order.session == proposed.session]

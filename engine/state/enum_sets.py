@@ -5,6 +5,7 @@ from functools import lru_cache
 
 from seriatim.schemas import OrdType, TimeInForce, TradingPhase
 
+ORD_TYPES, TIMES_IN_FORCE = set(OrdType), set(TimeInForce)
 STOP_TYPES = {OrdType.STOP, OrdType.STOP_LIMIT}
 PRICED_TYPES = {OrdType.LIMIT, OrdType.STOP_LIMIT}
 AUCTION_ONLY = {

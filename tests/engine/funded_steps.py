@@ -3,10 +3,13 @@
 Deposits cover only a few orders, so that the funds check decides often.
 """
 
+import random
 import struct
 from collections.abc import Callable, Iterator
-from dataclasses import replace
+from dataclasses import fields, replace
 from decimal import Decimal
+from functools import cache
+from typing import Any
 
 from seriatim.engine import (
     Administered,
@@ -60,6 +63,7 @@ from tests.engine.random_steps import (
     Epoch,
     Opened,
     Restore,
+    SeededChooser,
     Step,
     market_order,
     mostly,
@@ -126,8 +130,7 @@ class FundedSteps:
         """Yield an order with an unused id. Sometimes, first remove an obstacle or deposit about what it needs."""
         c, state = self._c, self._state()
         session, instrument = c.among(SESSIONS), c.among(sorted(state.listed())[-2:] or [1])
-        order = c.among([plain_order, plain_order, plain_order, rich_order, market_order, stop_order])(c)
-        order = replace(order, cl_ord_id=1_000 + state.last_order_id, instrument=instrument)
+        order = NewOrder(1_000 + state.last_order_id, instrument, *_order_terms(c.number(1, 20_000)))
         if c.number(0, 3) == 3 and (remedies := list(_remedies(state, session, order))):
             yield Step(c.among(remedies), 1)
         elif c.number(0, 2) == 2 and instrument in state.funds.instruments:
@@ -153,6 +156,8 @@ class FundedSteps:
         match action:
             case Instrument() if c.number(0, 19):
                 return Step(self._funded(self._scaled(action)), step.session)
+            case NewOrder() if step.times > 1 and c.number(0, 9):
+                return replace(step, times=1)  # the reference takes quadratic time
             case AmendInstrument():
                 return replace(step, action=replace(action, successor=self._scaled(action.successor)))
             case CancelOrder() | ReduceOrder() | ReplaceOrder() | ReportExecution() if live and c.number(0, 3):
@@ -235,6 +240,14 @@ class FundedSteps:
         if kind == 1 and not isinstance(command, SettleWithdrawal) and 1 <= command.amount < 10**18:
             return with_trailing_zero(command)
         return command
+
+
+@cache
+def _order_terms(seed: int) -> tuple[Any, ...]:
+    """Draw an order's fields after its id and instrument."""
+    c = SeededChooser(random.Random(seed))
+    order = c.among([plain_order, plain_order, plain_order, rich_order, market_order, stop_order])(c)
+    return tuple(getattr(order, field.name) for field in fields(order)[2:])
 
 
 def _remedies(state: EngineState, session: int, order: NewOrder) -> Iterator[Command | Epoch]:

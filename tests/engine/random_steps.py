@@ -4,6 +4,8 @@ Both Hypothesis, which shrinks its failures, and the soak test, which runs milli
 fields are drawn as raw wire values, so that invalid values occur too.
 """
 
+import random
+import struct
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, fields, is_dataclass, replace
 from decimal import Decimal
@@ -12,6 +14,7 @@ from typing import Any, Protocol
 
 from seriatim.engine import (
     LOGIC_VERSION,
+    NO_PRICE,
     BustTrade,
     CancelOrder,
     ClearSchedule,
@@ -36,7 +39,8 @@ from seriatim.engine import (
     SetUserStatus,
     command_body,
 )
-from seriatim.schemas import AssignedKind, SessionEnd
+from seriatim.engine.reference.decoding import EXTENDED, LAYOUTS_FROM_V3, NEW_ORDER, SCHEMA_ID
+from seriatim.schemas import SCHEMA, AssignedKind, SessionEnd
 
 SECOND = 1_000_000_000
 MILLISECOND = 1_000_000
@@ -54,6 +58,19 @@ class Chooser(Protocol):
     def number(self, minimum: int, maximum: int) -> int:
         """Choose an integer in this inclusive range."""
         ...
+
+
+class SeededChooser:
+    """A `Chooser` backed by a seeded generator."""
+
+    def __init__(self, rng: random.Random) -> None:
+        self._rng = rng
+
+    def among(self, values: Sequence[Any]) -> Any:
+        return values[int(self._rng.random() * len(values))]
+
+    def number(self, minimum: int, maximum: int) -> int:
+        return minimum + int(self._rng.random() * (maximum - minimum + 1))
 
 
 @dataclass(frozen=True)
@@ -127,14 +144,40 @@ def perform(engine: Any, step: Step, now_ns: int) -> list[Event]:
             return []
         case bytes():
             return engine.execute_bytes(step.session, step.action, now_ns)
-    command = step.action
-    if step.due_in_ns is not None:
-        field = "time_ns" if isinstance(command, SchedulePhase) else "expire_time_ns"
-        command = replace(command, **{field: now_ns + step.due_in_ns})
-    events = []
+    command, events = timed_command(step, now_ns), []
     for repetition in range(step.times):
         events += engine.apply(step.session, numbered(command, repetition), now_ns)
     return events
+
+
+def timed_command(step: Step, now_ns: int) -> Any:
+    """Return the step's command with its expiry or schedule time."""
+    if step.due_in_ns is None:
+        return step.action
+    field = "time_ns" if isinstance(step.action, SchedulePhase) else "expire_time_ns"
+    return replace(step.action, **{field: now_ns + step.due_in_ns})
+
+
+def encoded(step: Step, now_ns: int) -> Step:
+    """Return an equivalent step that neither engine has to encode. `now_ns` is the time of the previous step."""
+    if step.times > 1 or not isinstance(step.action, Command):
+        return step
+    command = timed_command(step, now_ns + step.after_ns)
+    encode = order_body if isinstance(command, NewOrder) else command_body
+    return Step(encode(command), step.session, step.after_ns)
+
+
+def order_body(o: NewOrder) -> bytes:
+    """A faster `command_body` for orders, without validation."""
+    enums = o.side, o.ord_type, o.time_in_force
+    if o.is_plain:
+        template, values = NEW_ORDER, (o.price, o.quantity, o.instrument, o.account, *enums)
+    else:
+        values = o.price, o.stop_price, o.quantity, o.display_quantity, o.minimum_quantity, o.expire_time_ns
+        values += o.instrument, o.account, o.self_trade_group, *enums, o.post_only, o.self_trade_prevention
+        template = EXTENDED
+    block = struct.pack(LAYOUTS_FROM_V3[template], o.cl_ord_id, *[NO_PRICE if v is None else v for v in values])
+    return struct.pack("<HHHH", len(block), template, SCHEMA_ID, SCHEMA.version) + block
 
 
 def apply_ownership(engine: Any, step: Step) -> None:

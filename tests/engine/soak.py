@@ -11,12 +11,11 @@ import random
 import sys
 import time
 from collections import Counter
-from collections.abc import Sequence
 from concurrent.futures import ProcessPoolExecutor
 from functools import partial
 from itertools import islice
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from seriatim import engine as engine_api
 from seriatim.schemas import SessionEnd
@@ -31,8 +30,10 @@ from tests.engine.random_steps import (
     Listed,
     Opened,
     Restore,
+    SeededChooser,
     Step,
     Tenant,
+    encoded,
     source,
 )
 
@@ -41,21 +42,8 @@ COMPARE_EVERY = 25
 """Steps between book comparisons, which are slower than the steps themselves."""
 SAVE_EVERY = 100
 """Steps between two snapshots."""
-FUNDED_COMPARE_EVERY, FUNDED_SAVE_EVERY = 100, 500
+FUNDED_COMPARE_EVERY, FUNDED_SAVE_EVERY = 200, 600
 """The same with funds, which make both cost more."""
-
-
-class SeededChooser:
-    """A `Chooser` backed by a seeded generator."""
-
-    def __init__(self, rng: random.Random) -> None:
-        self._rng = rng
-
-    def among(self, values: Sequence[Any]) -> Any:
-        return values[int(self._rng.random() * len(values))]
-
-    def number(self, minimum: int, maximum: int) -> int:
-        return minimum + int(self._rng.random() * (maximum - minimum + 1))
 
 
 def parse_steps(lines: list[str]) -> list[Step]:
@@ -101,17 +89,20 @@ def run_round(seed: int, count: int, *, funded: bool, compare_every: int | None 
     compare_every = compare_every or (FUNDED_COMPARE_EVERY if funded else COMPARE_EVERY)
     save_every = FUNDED_SAVE_EVERY if funded else SAVE_EVERY
     checker = DifferentialChecker(compare_every=compare_every, save_every=save_every, orders_max=orders_max)
-    profile, steps, coverage = FundedSteps if funded else life_cycle_steps, [], Counter[str]()
+    profile, steps, executed, coverage = FundedSteps if funded else life_cycle_steps, [], [], Counter[str]()
     for drawn in islice(profile(SeededChooser(rng), rng.choice(ADMIN_RATIOS), checker.state), count):
         steps.append(drawn)
+        executed.append(encoded(drawn, checker.now_ns) if funded else drawn)
         try:
-            events = checker.run_ahead(drawn)
+            events = checker.run_ahead(executed[-1])
             difference = checker.catch_up() if len(steps) % compare_every == 0 or len(steps) == count else None
         except Exception as error:
             error.add_note(f"Seed {seed}, by step {len(steps)}")
             raise
         if difference is not None:
-            return Round(orders_max, save_every, coverage, steps)
+            print(f"Seed {seed}, by step {len(steps)}: {difference}", flush=True)
+            fails_unencoded = first_difference(steps, orders_max=orders_max, save_every=save_every)
+            return Round(orders_max, save_every, coverage, steps if fails_unencoded else executed)
         if funded:
             coverage.update(coverage_of(drawn, events, checker.state()))
     return Round(orders_max, save_every, coverage, [])
@@ -127,9 +118,7 @@ def soak(options: argparse.Namespace) -> int:
         for seed, count, result in zip(seeds, counts, results, strict=True):
             if result.failing_steps:
                 pool.shutdown(cancel_futures=True)
-                print(
-                    f"Seed {seed}, by step {len(result.failing_steps)}: the engines differ; shrinking ...", flush=True
-                )
+                print(f"The engines differ with seed {seed}; shrinking ...", flush=True)
                 report_difference(result.failing_steps, result.orders_max, result.save_every, options.file)
                 return 1
             done += count
@@ -160,7 +149,7 @@ def main() -> int:
         difference = first_difference(steps, orders_max=options.orders_max, save_every=1)
         print("No difference." if difference is None else f"After step {difference[0] + 1}:\n{difference[1]}")
         return int(difference is not None)
-    gc.freeze()  # spares each collection a scan of the imported modules
+    gc.set_threshold(50_000)  # the steps allocate much, but few cycles
     return soak(options)
 
 

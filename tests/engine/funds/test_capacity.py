@@ -28,6 +28,7 @@ def test_assets_and_sources_are_limited(empty):
     assert empty.do(Deposit("more", 1, "", "A0", 1)) == ["rejected: INVALID_SOURCE"]
 
 
+@pytest.mark.soak
 def test_owners_rates_and_pending_withdrawals_are_limited():
     full = FundedHarness(Engine())
     full.accept(Asset("USD", 2))
