@@ -5,9 +5,9 @@ import json
 import numpy as np
 import pytest
 
-from seriatim.engine import COMMAND, EVENT, ArrayError, EventKind, FieldOutOfRangeError
+from seriatim.engine import COMMAND, EVENT, ArrayError, Engine, EventKind, FieldOutOfRangeError
 from seriatim.tools.bench import engine as bench
-from seriatim.tools.bench import engine_curves, engine_flow
+from seriatim.tools.bench import engine_curves, engine_flow, engine_funds
 from seriatim.tools.output.labels import field_rows
 
 pytestmark = pytest.mark.slow
@@ -55,6 +55,29 @@ def test_the_report_is_one_json_object_with_the_documented_keys(capsys, monkeypa
     assert report["cancel_heavy_ns"]["1000"] > 0
     assert "peers" not in report
     assert report["machine"]["python"]
+
+
+@pytest.mark.system
+def test_the_funded_report_has_every_case(capsys):
+    bench.compare_funded(as_json=True, operations=2_000, seconds=0)
+    cases = json.loads(capsys.readouterr().out)["funded"]
+    assert list(cases) == list(engine_funds.CASES)
+    assert all(row["ratio"] > 0 and row["pairs"] == 2 for row in cases.values())
+
+
+@pytest.mark.parametrize("has_sweeps", [False, True])
+def test_the_funded_flows_pay_fees_and_get_no_reject(has_sweeps):
+    case = engine_funds.Case(users=10, accounts=2, has_sweeps=has_sweeps)
+    engine = Engine.load(engine_funds.snapshots_of(case)[1])
+    events = engine.apply_array(engine_funds.commands_of(case, engine_flow.generate(1_000, lambda _done: None)))
+    assert EventKind.REJECTED not in events["kind"]
+    assert any(balance.total > 0 for balance in engine.funds().balances if balance.owner == "venue fees")
+
+
+def test_a_pair_that_runs_out_of_funds_stops_the_benchmark(monkeypatch):
+    monkeypatch.setattr(engine_funds, "SUPPLY", 1_000)
+    with pytest.raises(engine_funds.PairMismatchError):
+        engine_funds.measure(engine_flow.generate(1_000, lambda _done: None), 0, lambda: None)
 
 
 def test_measuring_gives_the_same_outcome_as_applying():

@@ -16,7 +16,7 @@ from rich.progress import Progress
 from seriatim._core.engine import measure_clock
 from seriatim.engine import EVENT, EventKind
 from seriatim.errors import SeriatimError
-from seriatim.tools.bench import engine_curves, engine_flow, peers
+from seriatim.tools.bench import engine_curves, engine_flow, engine_funds, peers
 from seriatim.tools.bench.engine_curves import new_engine
 from seriatim.tools.bench.machine import machine
 from seriatim.tools.options.param_types import Integer, Number
@@ -60,6 +60,16 @@ def main(
             report |= engine_curves.curves(commands, time.monotonic() + seconds * (1 - FLOW_SHARE), step)
     report["machine"] = machine()
     print(json.dumps(report)) if as_json else show(report)
+
+
+def compare_funded(*, as_json: bool, operations: int, seconds: float) -> None:
+    """Measure funded against unfunded instruments, and print a table or JSON."""
+    with Progress(console=stderr_console, transient=True, disable=not sys.stderr.isatty()) as bar:
+        step = partial(bar.advance, bar.add_task("cases", total=len(engine_funds.CASES)))
+        commands = engine_flow.generate(operations, lambda _done: None)
+        cases = engine_funds.measure(commands, time.monotonic() + seconds, step)
+    report = {"operations": operations, "funded": cases, "machine": machine()}
+    print(json.dumps(report)) if as_json else engine_funds.show(cases)
 
 
 def measure(
@@ -154,8 +164,9 @@ def show(report: dict[str, Any]) -> None:
     "--seconds", type=Number(0.5), default=15, help="Approximate duration, in seconds. Every part runs at least once."
 )
 @option("--peers", "with_peers", is_flag=True, help="Also measure other engines, fetched from PyPI.")
+@option("--funded", is_flag=True, help="Measure only the cost of balances and fees.")
 @json_option
-def command(*, operations: int, seconds: float, with_peers: bool, as_json: bool) -> None:
+def command(*, operations: int, seconds: float, with_peers: bool, funded: bool, as_json: bool) -> None:
     """Measure the matching engine alone, including the cost of emitting events.
 
     Reports throughput, single-operation latency and the array API from Python, on the published flow used to compare
@@ -166,10 +177,18 @@ def command(*, operations: int, seconds: float, with_peers: bool, as_json: bool)
     native APIs, and runs them on the same flow, alternating with ours. It takes an extra minute and needs a C++
     compiler.
 
+    --funded runs the same orders with and without funds, in alternating pairs, for 1 to 10,000 users.
+
     \b
     Examples:
       seriatim bench engine
       seriatim bench engine --peers --json
+      seriatim bench engine --funded
       seriatim bench engine --operations 100000 --seconds 5
     """
-    main(as_json=as_json, operations=operations, seconds=seconds, with_peers=with_peers)
+    if funded and with_peers:
+        raise click.UsageError("--funded and --peers are separate measurements; give only one")
+    if funded:
+        compare_funded(as_json=as_json, operations=operations, seconds=seconds)
+    else:
+        main(as_json=as_json, operations=operations, seconds=seconds, with_peers=with_peers)
