@@ -3,14 +3,17 @@
 //!
 //! Runs `SERIATIM_FUZZ_SESSIONS` random sessions (default 24), starting at the seed `SERIATIM_FUZZ_SEED` (default 0).
 
+mod balances;
 mod bodies;
 #[path = "../common/mod.rs"]
 mod common;
 mod corruption;
+mod funded_steps;
 mod ledger;
 mod prefetch_hints;
 mod responses;
 
+use balances::BalanceChecker;
 use bodies::body;
 use common::{Random, Step, run_step, seal, section, sections, steps};
 use engine::command::*;
@@ -42,20 +45,31 @@ impl Drop for SeedGuard {
 /// An engine whose events are checked against a ledger.
 struct CheckedEngine {
     engine: Engine,
+    /// Gets the same input, but is never reloaded and records no postings.
+    twin: Engine,
     ledger: Ledger,
+    balances: BalanceChecker,
 }
 
 impl CheckedEngine {
     fn new(orders_max: u32, logic_version: u32) -> Self {
-        let mut engine = Engine::with_orders_max(orders_max);
-        assert!(engine.set_logic_version(logic_version));
-        Self { engine, ledger: Ledger::default() }
+        let [mut engine, mut twin] = [orders_max; 2].map(Engine::with_orders_max);
+        assert!(engine.set_logic_version(logic_version) && twin.set_logic_version(logic_version));
+        Self { engine, twin, ledger: Ledger::default(), balances: BalanceChecker::default() }
     }
 
     /// Runs `action` and checks the invariants that hold for all events.
-    fn run_checked(&mut self, action: impl FnOnce(&mut Engine, &mut Vec<Event>)) -> Vec<Event> {
+    fn run_checked(&mut self, action: impl Fn(&mut Engine, &mut Vec<Event>)) -> Vec<Event> {
         let (mut events, mut outcome) = (Vec::new(), self.engine.outcome_hash());
+        self.engine.record_postings();
+        self.engine.clear_postings();
         action(&mut self.engine, &mut events);
+        let mut twin_events = Vec::new();
+        action(&mut self.twin, &mut twin_events);
+        assert_eq!((&events, self.engine.funds_digest()), (&twin_events, self.twin.funds_digest()));
+        if self.engine.has_funds() {
+            self.balances.check(&self.engine, &events);
+        }
         for event in &events {
             outcome = hash::extend(outcome, event);
             self.ledger.apply(event);
@@ -76,7 +90,9 @@ impl CheckedEngine {
             Ok(command) => assert!(responses::are_valid(session, &command, &events), "{command:?}: {events:?}"),
             Err(rejection) => assert_eq!(events, [Event::Rejected(rejection.rejected(session))]),
         }
-        if let [Event::Rejected(rejected)] = events[..] {
+        if let [Event::Rejected(rejected)] = events[..]
+            && self.engine.decided_transfer().is_none()
+        {
             assert_unchanged(&before, &self.engine.snapshot(), rejected.reason);
         }
     }
@@ -95,7 +111,7 @@ impl CheckedEngine {
     fn reload(&mut self) {
         let saved = self.engine.snapshot();
         self.engine = Engine::load(&saved).expect("a saved snapshot loads");
-        assert!(self.engine.snapshot() == saved);
+        assert!(self.engine.snapshot() == saved && self.twin.snapshot() == saved);
     }
 
     /// Cancels all orders and finishes all tasks.
@@ -129,6 +145,7 @@ fn assert_unchanged(before: &[u8], after: &[u8], reason: RejectReason) {
             | ShareUsed
             | WouldTrade
             | Killed
+            | InsufficientFunds
     );
     let (risk, old, new) = (section(before, b"RISK"), sections(before), sections(after));
     for (index, (old, new)) in old.into_iter().zip(new).enumerate() {
@@ -181,15 +198,20 @@ fn one_of_each(steps: &[Step]) -> Vec<(u32, Command)> {
     kinds
 }
 
-fn fuzz(seed: u64) {
+/// Runs one session, and returns its number of funded trades.
+fn fuzz(seed: u64, is_funded: bool) -> usize {
     let _guard = SeedGuard(seed);
     let mut random = Random::new(!seed);
     let logic_version = random.choose(&[LOGIC_VERSION, LOGIC_VERSION, LOGIC_VERSION, 4, 3, 2, 1]);
+    let logic_version = if is_funded { LOGIC_VERSION } else { logic_version };
     let mut checked = CheckedEngine::new(random.choose(&[ORDERS_MAX, ORDERS_MAX, 30]), logic_version);
     let steps = steps(seed, STEPS);
+    let steps = if is_funded { funded_steps::with_funds(seed, steps) } else { steps };
     let kinds = one_of_each(&steps);
     for (index, step) in steps.iter().enumerate() {
-        if random.below(2) == 0 {
+        // A corrupt definition must not take the place of the first assets and instruments.
+        let may_corrupt = !is_funded || index >= 4;
+        if may_corrupt && random.below(2) == 0 {
             let (session, command) = random.choose(&kinds);
             let mut bytes = body(&command);
             corruption::corrupt(&mut random, &mut bytes);
@@ -199,10 +221,14 @@ fn fuzz(seed: u64) {
             Step::Command(session, command) => {
                 let mut bytes = body(command);
                 assert_eq!(decode(&bytes, LOGIC_VERSION), Ok(*command));
-                if random.below(3) == 0 {
+                if may_corrupt && random.below(3) == 0 {
                     corruption::corrupt(&mut random, &mut bytes);
                 }
                 checked.execute(*session, &bytes);
+                if let Command::Funds(_) = command {
+                    // Without this retry, all transfers after a corrupt one would be refused for the gap.
+                    checked.execute(*session, &body(command));
+                }
                 if random.below(50) == 0 {
                     checked.check_skip_and_deny(*session, &bytes);
                 }
@@ -216,12 +242,24 @@ fn fuzz(seed: u64) {
         }
     }
     checked.drain();
+    checked.balances.fills.len()
+}
+
+fn seeds() -> std::ops::Range<u64> {
+    let first = env_number("SERIATIM_FUZZ_SEED", 0);
+    first..first + env_number("SERIATIM_FUZZ_SESSIONS", 24)
 }
 
 #[test]
 fn any_input_gets_a_valid_response() {
-    let first = env_number("SERIATIM_FUZZ_SEED", 0);
-    for seed in first..first + env_number("SERIATIM_FUZZ_SESSIONS", 24) {
-        fuzz(seed);
+    for seed in seeds() {
+        fuzz(seed, false);
     }
+}
+
+#[test]
+fn no_input_creates_or_overdraws_funds() {
+    let trades: usize = seeds().map(|seed| fuzz(seed, true)).sum();
+    println!("{trades} funded trades");
+    assert!(trades >= seeds().count() - 1, "the workload must trade");
 }

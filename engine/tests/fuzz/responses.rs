@@ -1,6 +1,6 @@
 //! The events that each kind of command may cause.
 
-use engine::command::Command;
+use engine::command::{Command, FundsCommand};
 use engine::event::{CancelReason, Event, RejectReason, Rejected};
 
 /// Returns true if the command may cause these events in this order.
@@ -25,7 +25,9 @@ pub fn are_valid(session: u32, command: &Command, events: &[Event]) -> bool {
                 matches!(last, Event::MassCancelled(_)) && rest.iter().all(is_requested_cancel)
             })
         }
-        Command::DefineInstrument(_) => only(|event| matches!(event, Event::InstrumentDefined(_))),
+        Command::DefineInstrument(_) | Command::Funds(FundsCommand::DefineInstrument(_)) => {
+            only(|event| matches!(event, Event::InstrumentDefined(_)))
+        }
         Command::SetPhase(_) | Command::SetHalt(_) => {
             events.iter().any(is_phase_change) && events.iter().all(is_phase_change_effect)
         }

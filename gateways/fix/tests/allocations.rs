@@ -1,5 +1,9 @@
 //! Orders and their reports allocate nothing once the gateway is warm.
 
+#[path = "../../../engine/tests/common/allocator.rs"]
+mod allocator;
+
+use allocator::count_allocations;
 use engine::command::{Command, Decimal, Instrument};
 use engine::rows::EventRow;
 use engine::{Engine, Recipient};
@@ -9,39 +13,6 @@ use fix::trading::instruments::Instruments;
 use fix::trading::orders::Orders;
 use fix::trading::report::ReportGenerator;
 use fix::wire::message::Parser;
-use std::alloc::{GlobalAlloc, Layout, System};
-use std::cell::Cell;
-
-/// Counts allocations per thread.
-struct CountingAllocator;
-
-thread_local! {
-    static ALLOCATED: Cell<usize> = const { Cell::new(0) };
-}
-
-// SAFETY: every call is forwarded unchanged to `System`, which upholds the `GlobalAlloc` contract.
-unsafe impl GlobalAlloc for CountingAllocator {
-    unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
-        ALLOCATED.set(ALLOCATED.get() + 1);
-        // SAFETY: `GlobalAlloc::alloc` requires a layout of non-zero size, which is all that `System` needs.
-        unsafe { System.alloc(layout) }
-    }
-
-    unsafe fn dealloc(&self, memory: *mut u8, layout: Layout) {
-        // SAFETY: `memory` came from `alloc` above with this layout, so it belongs to `System`.
-        unsafe { System.dealloc(memory, layout) }
-    }
-}
-
-#[global_allocator]
-static ALLOCATOR: CountingAllocator = CountingAllocator;
-
-/// Returns the result of `call` and the number of allocations that it made.
-fn count_allocations<T>(call: impl FnOnce() -> T) -> (T, usize) {
-    let before = ALLOCATED.get();
-    let result = call();
-    (result, ALLOCATED.get() - before)
-}
 
 #[test]
 fn nothing_is_allocated_for_a_message_once_warm() {
