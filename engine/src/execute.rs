@@ -94,6 +94,7 @@ impl Engine {
     #[inline]
     pub fn prefetch(&mut self, hint: Option<PrefetchHint>) {
         self.prefetcher.push(&self.books, hint);
+        self.funds.prefetch_holds(|| self.prefetcher.found_slots());
     }
 
     /// Executes `command` for `session` and appends the resulting events.

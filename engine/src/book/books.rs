@@ -347,7 +347,7 @@ impl Books {
 
     /// Returns a live order as a taker without a price limit.
     #[inline]
-    pub fn taker_for(&self, slot: u32, ladder: u32) -> Taker {
+    pub fn taker_for(&self, slot: u32, ladder: u32, is_funded: bool) -> Taker {
         let order = &self.orders[slot];
         let mut taker = Taker {
             order_id: order.order_id,
@@ -361,6 +361,7 @@ impl Books {
             limit: u64::MAX,
             self_trade_group: 0,
             prevention: SelfTradePrevention::None,
+            is_funded,
         };
         if order.is_special() {
             self.specials[order.special()].copy_prevention_to(&mut taker);
@@ -406,7 +407,7 @@ impl Books {
             let quantity = taker.leaves.min(maker.leaves);
             level.quantity -= quantity;
             let fill = taker.fill(maker, price, quantity, instrument);
-            reporter.filled(fill, slot, maker_ladder);
+            reporter.filled(fill, taker, slot);
             if fill.maker.leaves > 0 {
                 return;
             }

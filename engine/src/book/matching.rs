@@ -47,7 +47,7 @@ impl Books {
         let instrument = self.ladders.instrument(maker_ladder);
         let maker = &mut self.orders[slot];
         let fill = taker.fill(maker, price, quantity, instrument);
-        reporter.filled(fill, slot, maker_ladder);
+        reporter.filled(fill, taker, slot);
         if maker.leaves == 0 {
             self.remove(slot);
         } else if shown == quantity {

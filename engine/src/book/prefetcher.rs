@@ -67,6 +67,12 @@ impl Prefetcher {
         books.find_last(self.hinted_ago(4 * STRIDE));
     }
 
+    /// Returns the slots of the order and of the maker that the last `push` found, or `NONE`.
+    #[inline]
+    pub fn found_slots(&mut self) -> [u32; 2] {
+        [self.hinted_ago(STRIDE).slot, self.hinted_ago(2 * STRIDE).maker]
+    }
+
     #[inline]
     fn hinted_ago(&mut self, commands: usize) -> &mut Lookup {
         &mut self.lookups[self.hints.wrapping_sub(commands) % RING]

@@ -1,7 +1,8 @@
 //! Emits an event for each change of the books, and records trades in the venue state.
 
-use crate::book::ladder::book_of;
+use crate::book::ladder::{book_of, opposite};
 use crate::book::orders::Order;
+use crate::book::taker::Taker;
 use crate::protocol::event::{CancelReason, Cancelled, Event, Fill, Reduced, Refreshed};
 use crate::protocol::event_sink::EventSink;
 use crate::venue::busts::Busts;
@@ -29,13 +30,13 @@ impl Reporter<'_> {
 
     /// Assigns the trade id, settles and records the trade, and emits the fill.
     #[inline(always)]
-    pub fn filled(&mut self, mut fill: Fill, maker_slot: u32, maker_ladder: u32) {
-        let book = book_of(maker_ladder);
+    pub fn filled(&mut self, mut fill: Fill, taker: &Taker, maker_slot: u32) {
+        let book = book_of(taker.ladder);
         fill.trade_id = self.trades.next_id(fill.price);
-        if self.funds.is_funded(book) {
+        if taker.is_funded {
             let Fill { trade_id, price, quantity, auction: is_auction, .. } = fill;
             let execution = Execution { trade_id, price, quantity, maker_leaves: fill.maker.leaves, is_auction };
-            fill.fees = self.funds.settle(maker_slot, maker_ladder, execution);
+            fill.fees = self.funds.settle(maker_slot, opposite(taker.ladder), execution);
         }
         self.busts.record(&fill);
         self.risk.on_fill(&fill, book, self.users);

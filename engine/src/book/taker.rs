@@ -26,6 +26,8 @@ pub struct Taker {
     /// 0 for none; then the account or the session identifies self-trades.
     pub self_trade_group: u32,
     pub prevention: SelfTradePrevention,
+    /// True if its book is funded. On the fast paths it is a constant.
+    pub is_funded: bool,
 }
 
 impl Taker {

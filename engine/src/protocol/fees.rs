@@ -18,7 +18,7 @@ pub fn fee(value: i128, rate: i32) -> i128 {
 
 /// Divides by [`RATE_SCALE`]. A 128-bit division is a library call, while 64-bit ones compile to multiplications.
 #[inline(always)]
-pub(crate) fn millionth(value: u128) -> u128 {
+fn millionth(value: u128) -> u128 {
     const DIGIT_BITS: u32 = RATE_SCALE.leading_zeros();
     if let Ok(small) = u64::try_from(value) {
         return (small / RATE_SCALE).into();
@@ -78,12 +78,17 @@ impl FillFees {
     /// has `decimals`.
     #[inline]
     pub const fn new(taker_rate: i32, maker_rate: i32, mantissa: u32, exponent: u8, decimals: u8) -> Self {
-        debug_assert!((taker_rate.unsigned_abs() | maker_rate.unsigned_abs()) >> (RATE_BITS - 1) == 0);
         debug_assert!(mantissa != 0 && mantissa >> (u64::BITS - MANTISSA_AT) == 0);
         debug_assert!((exponent | decimals) as u64 <= POWER_MASK);
-        let rates = (taker_rate as u64 & RATE_MASK) | (maker_rate as u64 & RATE_MASK) << RATE_BITS;
         let powers = (decimals as u64) << DECIMALS_AT | (exponent as u64) << EXPONENT_AT;
-        Self(rates | powers | (mantissa as u64) << MANTISSA_AT)
+        Self(powers | (mantissa as u64) << MANTISSA_AT).with_rates(taker_rate, maker_rate)
+    }
+
+    /// Adds the rates to terms that have none.
+    #[inline]
+    pub(crate) const fn with_rates(self, taker_rate: i32, maker_rate: i32) -> Self {
+        debug_assert!((taker_rate.unsigned_abs() | maker_rate.unsigned_abs()) >> (RATE_BITS - 1) == 0);
+        Self(self.0 | (taker_rate as u64 & RATE_MASK) | (maker_rate as u64 & RATE_MASK) << RATE_BITS)
     }
 
     /// Returns true if the trade moved funds, even without a fee.

@@ -103,7 +103,7 @@ impl Engine {
         if !priority_kept && self.violates_post_only(slot, &taker) {
             return Err(RejectReason::WouldTrade);
         }
-        if self.funds.is_funded(book) {
+        if taker.is_funded {
             self.funds.admit_replace(slot, taker.ladder, replace.price, leaves)?;
         }
         if is_renamed {
@@ -137,7 +137,8 @@ impl Engine {
     fn replacing_taker(&self, slot: u32, replace: &ReplaceOrder, leaves: i64) -> Taker {
         let ladder = self.books.ladder(slot);
         let limit = convert_price_key(opposite(ladder), replace.price as u64);
-        Taker { cl_ord_id: replace.cl_ord_id, leaves, limit, ..self.books.taker_for(slot, ladder) }
+        let taker = self.books.taker_for(slot, ladder, self.funds.is_funded(book_of(ladder)));
+        Taker { cl_ord_id: replace.cl_ord_id, leaves, limit, ..taker }
     }
 
     /// Returns true if a post-only order would trade at its new price.

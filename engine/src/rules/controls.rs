@@ -109,7 +109,7 @@ impl Engine {
         if self.risk.is_active() {
             self.count_added(slot);
         }
-        if self.funds.is_funded(book_of(taker.ladder)) {
+        if taker.is_funded {
             self.funds.on_added(slot, taker.ladder, taker.leaves);
         }
     }

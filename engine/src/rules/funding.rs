@@ -56,7 +56,7 @@ impl Engine {
             }
         }
         let book = self.open_book(session, &instrument.terms, events);
-        self.funds.markets.set(book, market);
+        self.funds.set_market(book, market);
         Ok(())
     }
 
@@ -81,7 +81,7 @@ impl Engine {
         } else {
             let ((book, mut market), rates) = book.zip(market).zip(rates).ok_or(RejectReason::InvalidFees)?;
             market.funding.rates = rates;
-            funds.markets.set(book, market);
+            funds.set_market(book, market);
         }
         Ok(())
     }

@@ -91,7 +91,7 @@ impl Engine {
 
         self.books.open(terms);
         if let Some(market) = market {
-            self.funds.markets.set(new_book, market);
+            self.funds.set_market(new_book, market);
         }
         self.life_cycles.set_revisions(new_book, revisions);
         if rules != NO_RULES {

@@ -29,13 +29,30 @@ impl Engine {
     /// Fast path for most orders: admits, acknowledges and matches a limit order, then rests or cancels the remainder.
     #[inline(always)]
     pub(crate) fn limit_order(&mut self, session: u32, limit: &LimitOrder, events: &mut Vec<Event>) -> CommandResult {
-        let (order, attributes) = (&limit.as_new_order(), &Attributes::NONE);
-        let Some(book) = self.books.find(order.instrument) else {
+        let Some(book) = self.books.find(limit.as_new_order().instrument) else {
             return check::reject(RejectReason::UnknownInstrument);
         };
-        let Admitted { order_id, user, hash, is_continuous } = self.admit(session, book, order, attributes)?;
+        if self.funds.is_funded(book) {
+            self.limit_order_in::<true>(session, book, limit, events)
+        } else {
+            self.limit_order_in::<false>(session, book, limit, events)
+        }
+    }
+
+    /// The fast path for one kind of book. Compiling it twice spares unfunded orders the tests in each hook.
+    #[inline(always)]
+    fn limit_order_in<const IS_FUNDED: bool>(
+        &mut self,
+        session: u32,
+        book: u32,
+        limit: &LimitOrder,
+        events: &mut Vec<Event>,
+    ) -> CommandResult {
+        let (order, attributes) = (&limit.as_new_order(), &Attributes::NONE);
+        let Admitted { order_id, user, hash, is_continuous } =
+            self.admit(session, book, IS_FUNDED, order, attributes)?;
         self.sink(events).emit(accepted(session, order_id, order));
-        let taker = Taker { order_id, ..self.taker(session, user, book, order, attributes) };
+        let taker = Taker { order_id, is_funded: IS_FUNDED, ..self.taker(session, user, book, order, attributes) };
         let taker = if is_continuous { self.match_taker(taker, events) } else { taker };
         if taker.leaves == 0 {
             return Ok(());
@@ -53,7 +70,7 @@ impl Engine {
         let book = self.books.find(order.instrument).ok_or(RejectReason::UnknownInstrument)?;
         check::terms(order, self.logic_version)?;
         check::no_attributes(order)?;
-        let admitted = self.admit(session, book, order, &Attributes::NONE)?;
+        let admitted = self.admit(session, book, self.funds.is_funded(book), order, &Attributes::NONE)?;
         self.sink(events).emit(accepted(session, admitted.order_id, order));
         self.enter(session, book, order, &Attributes::NONE, admitted, events);
         Ok(())
@@ -69,7 +86,7 @@ impl Engine {
         let book = self.books.find(order.instrument).ok_or(RejectReason::UnknownInstrument)?;
         check::terms(order, self.logic_version)?;
         check::attributes(order, attributes, self.time_ns)?;
-        let admitted = self.admit(session, book, order, attributes)?;
+        let admitted = self.admit(session, book, self.funds.is_funded(book), order, attributes)?;
         self.sink(events).emit(Event::AcceptedExtended(AcceptedExtended {
             order_id: admitted.order_id,
             cl_ord_id: order.cl_ord_id,
@@ -93,6 +110,7 @@ impl Engine {
         &mut self,
         session: u32,
         book: u32,
+        is_funded: bool,
         order: &NewOrder,
         attributes: &Attributes,
     ) -> Result<Admitted, RejectReason> {
@@ -116,8 +134,8 @@ impl Engine {
         {
             return check::reject(RejectReason::WouldTrade);
         }
-        if self.funds.is_funded(book) {
-            self.check_funds(session, user, book, order, attributes)?;
+        if is_funded {
+            self.check_funds(&self.taker(session, user, book, order, attributes), order)?;
         }
         self.last_order_id += 1;
         Ok(Admitted { order_id: self.last_order_id, user, hash, is_continuous })
@@ -171,6 +189,7 @@ impl Engine {
             },
             self_trade_group: attributes.self_trade_group,
             prevention: attributes.self_trade_prevention,
+            is_funded: self.funds.is_funded(book),
         }
     }
 

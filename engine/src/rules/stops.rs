@@ -115,7 +115,8 @@ impl Engine {
             self.cancel_live(slot, CancelReason::Collar, events);
             return false;
         }
-        let mut taker = Taker { limit: own_limit.unwrap_or(limit), ..self.books.taker_for(slot, ladder) };
+        let mut taker = self.books.taker_for(slot, ladder, self.funds.is_funded(book));
+        taker.limit = own_limit.unwrap_or(limit);
         if price.is_none() && self.exceeds_value_limits(&taker) {
             self.cancel_live(slot, CancelReason::ValueAboveMaximum, events);
             return false;

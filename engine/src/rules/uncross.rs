@@ -92,13 +92,13 @@ impl Books {
             let [buy, sell] = [buys, sells].map(|ladder| self.ladders[self.ladders.best(ladder)].head);
             let quantity = self.orders[buy].leaves.min(self.orders[sell].leaves);
             let instrument = self.ladders.instrument(buys);
-            let mut taker = self.taker_for(buy, buys);
+            let mut taker = self.taker_for(buy, buys, reporter.funds.is_funded(book));
             let mut fill = taker.fill(&mut self.orders[sell], price, quantity, instrument);
             fill.auction = true;
-            if reporter.funds.is_funded(book) {
+            if taker.is_funded {
                 reporter.funds.make_taker(buy, buys, taker.leaves);
             }
-            reporter.filled(fill, sell, sells);
+            reporter.filled(fill, &taker, sell);
             let order = &mut self.orders[buy];
             order.leaves -= quantity;
             order.fill(quantity);

@@ -92,7 +92,7 @@ impl Engine {
         let book = book.ok_or_else(|| reader.invalid("undefined instrument"))?;
         let (base, quote, rates, fee_cap) = (reader.name()?, reader.name()?, load_rates(reader)?, reader.u32()? as i32);
         let market = self.funds.new_market(&FundedInstrument { terms, base, quote, rates, fee_cap });
-        self.funds.markets.set(book, market.map_err(|_| reader.invalid("invalid funded instrument"))?);
+        self.funds.set_market(book, market.map_err(|_| reader.invalid("invalid funded instrument"))?);
         let is_retired = reader.flag()?;
         reader.check(is_retired == self.check_listed(book).is_err(), "wrong listing status")
     }
@@ -119,7 +119,7 @@ impl Engine {
             let sum = &mut sums[asset.number as usize];
             *sum = sum.checked_add(total).ok_or_else(|| reader.invalid("balance out of range"))?;
             let wallet = funds.open_wallet(&id);
-            funds.wallets.add_total(wallet, total);
+            funds.wallets.add_totals([(wallet, total)]);
             holds.resize(holds.len().max(wallet as usize + 1), 0);
             holds[wallet as usize] = held;
             count += 1;

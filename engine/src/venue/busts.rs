@@ -42,7 +42,7 @@ pub(crate) struct TradeSide {
 const _: () = assert!(size_of::<Trade>() == 72, "every trade is written here on the hot path");
 
 /// Prefetch distance in trades. By the time the ring wraps around, an entry has left the cache.
-pub(super) const PREFETCH_DISTANCE: u64 = 8;
+const PREFETCH_DISTANCE: u64 = 8;
 
 /// Either side of a reported trade.
 pub(crate) const NO_SIDE: TradeSide = TradeSide { order_id: 0, cl_ord_id: 0, session: 0, account: 0 };

@@ -2,12 +2,14 @@
 //! `rules::funds_check` checks orders against them.
 //!
 //! No amount can overflow. A hold, a trade or a transfer is at most its asset's maximum, no wallet's available amount
-//! is below minus that maximum, and each asset sums to zero.
+//! is below minus that maximum, and each asset sums to zero. The order path therefore omits the overflow checks.
 
 mod assets;
 mod holds;
+mod lookup;
 mod markets;
 mod rates;
+mod scales;
 mod settlement;
 mod transfers;
 mod wallets;
@@ -36,8 +38,9 @@ pub(crate) struct Funds {
     holds: Vec<Hold>,
     /// The funded order that is being entered or matched. Its amount is not held.
     pub taker: Hold,
-    /// By user number.
-    recent_wallets: Vec<holds::RecentWallets>,
+    /// The lots for which that amount was computed; 0 if unknown.
+    taker_lots: i64,
+    cache: lookup::WalletCache,
 }
 
 impl Funds {
@@ -55,6 +58,7 @@ impl Funds {
     pub fn open_wallet(&mut self, id: &WalletId) -> u32 {
         self.wallets.find(id).unwrap_or_else(|| {
             let wallet = self.wallets.open(id, &self.assets[&id.asset]);
+            self.cache.grow(self.wallets.count());
             self.rates.register(self.wallets[wallet].owner, &id.owner);
             wallet
         })

@@ -3,12 +3,15 @@
 //! As for the risk counters, a taker is not live while it trades. It has passed the funds check, so it pays from the
 //! available amount, and its remainder is held afterwards.
 
-use super::{Funds, is_trading_owner};
+use super::Funds;
+use super::scales::HoldScale;
+use super::wallets::Wallets;
 use crate::book::ladder::book_of;
-use crate::collections::NONE;
+use crate::book::taker::Taker;
 use crate::protocol::event::RejectReason;
 use crate::rules::{CommandResult, check};
 use crate::venue::users::Users;
+use prefetch::prefetch;
 use std::collections::TryReserveError;
 use std::hint::select_unpredictable;
 
@@ -35,6 +38,14 @@ impl Hold {
         u128::from(factor) * u128::from(lots as u64)
     }
 
+    /// Holds the amount for `leaves` instead.
+    #[inline(always)]
+    pub(super) fn resize(&mut self, scale: &HoldScale, ladder: u32, leaves: i64, wallets: &mut Wallets) {
+        let units = scale.units(Self::size(self.factor, leaves));
+        let increase = units.wrapping_sub(std::mem::replace(&mut self.units, units));
+        wallets.add_held(self.spent_wallet(ladder), increase);
+    }
+
     /// Returns the wallet that an order in this ladder spends.
     #[inline(always)]
     pub fn spent_wallet(&self, ladder: u32) -> u32 {
@@ -42,86 +53,41 @@ impl Hold {
     }
 }
 
-/// The wallets of a user's latest funded order.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct RecentWallets {
-    book: u32,
-    account: u32,
-    wallets: [u32; 2],
-    /// The user's number as an owner.
-    owner: u32,
+#[inline(always)]
+pub(super) fn check_available(needed: i128, available: i128) -> CommandResult {
+    if needed <= available { Ok(()) } else { check_nothing_needed(needed) }
 }
 
-const NO_WALLETS: RecentWallets = RecentWallets { book: NONE, account: 0, wallets: [NONE; 2], owner: NONE };
-
-#[inline(always)]
-fn check_available(needed: i128, available: i128) -> CommandResult {
-    if needed <= available || needed <= 0 { Ok(()) } else { check::reject(RejectReason::InsufficientFunds) }
+/// A wallet in deficit still allows a command that needs nothing.
+#[cold]
+fn check_nothing_needed(needed: i128) -> CommandResult {
+    if needed <= 0 { Ok(()) } else { Err(RejectReason::InsufficientFunds) }
 }
 
 impl Funds {
-    /// Checks the funds of a new order, opens its wallets and makes it the taker.
+    /// Checks that a new order can pay for `size`, opens its wallets and makes it the taker.
     #[inline(always)]
-    pub fn admit(
-        &mut self,
-        users: &Users,
-        user: u32,
-        account: u32,
-        ladder: u32,
-        factor: u64,
-        size: u128,
-    ) -> CommandResult {
+    pub fn admit(&mut self, users: &Users, taker: &Taker, factor: u64, size: u128) -> CommandResult {
+        let Taker { user, account, ladder, leaves, .. } = *taker;
         let Some(units) = self.markets[book_of(ladder)].scale(ladder).checked_units(size) else {
             return check::reject(RejectReason::InsufficientFunds);
         };
-        let wallets = match self.find_wallets(user, account, book_of(ladder)) {
-            Some(wallets) => wallets,
-            None => self.open_wallets(users, user, account, ladder, units)?,
-        };
-        self.taker = Hold { units, factor, wallets };
+        let wallets = self.order_wallets(users, user, account, ladder, units)?;
+        (self.taker, self.taker_lots) = (Hold { units, factor, wallets }, leaves);
         check_available(units, self.wallets[self.taker.spent_wallet(ladder)].available())
     }
 
-    /// Returns an order's wallets if both are open and its user has had a funded order.
     #[inline(always)]
-    fn find_wallets(&mut self, user: u32, account: u32, book: u32) -> Option<[u32; 2]> {
-        let recent = self.recent_wallets.get_mut(user as usize)?;
-        if (recent.book, recent.account) != (book, account) {
-            let (owner, [quote, base]) =
-                (Some(recent.owner).filter(|&owner| owner != NONE)?, self.markets[book].assets);
-            let find = |asset| self.wallets.find_by_numbers(owner, account, asset);
-            *recent = RecentWallets { book, account, wallets: [find(quote)?, find(base)?], owner };
-        }
-        Some(recent.wallets)
-    }
-
-    /// Finds an order's wallets by name. One must exist, and the other is opened only if `units` are available.
-    #[cold]
-    fn open_wallets(
-        &mut self,
-        users: &Users,
-        user: u32,
-        account: u32,
-        ladder: u32,
-        units: i128,
-    ) -> Result<[u32; 2], RejectReason> {
-        let (name, book) = (users.name(user), book_of(ladder));
-        let ids = self.markets[book].wallet_ids(*name, account);
-        let found = ids.map(|id| self.wallets.find(&id));
-        if found == [None; 2] || !is_trading_owner(name) {
-            return Err(RejectReason::InsufficientFunds);
-        }
-        check_available(units, found[ladder as usize % 2].map_or(0, |wallet| self.wallets[wallet].available()))?;
-        self.wallets.check_capacity(&ids)?;
-        let wallets = ids.map(|id| self.open_wallet(&id));
-        let owner = self.wallets[wallets[0]].owner;
-        self.recent_wallets.resize(users.count() as usize, NO_WALLETS);
-        self.recent_wallets[user as usize] = RecentWallets { book, account, wallets, owner };
-        Ok(wallets)
-    }
-
     pub fn hold(&self, slot: u32) -> &Hold {
         &self.holds[slot as usize]
+    }
+
+    /// Prefetches the holds in the slots that `slots` returns, if there are any holds.
+    #[inline(always)]
+    pub fn prefetch_holds(&self, slots: impl FnOnce() -> [u32; 2]) {
+        if !self.holds.is_empty() {
+            slots().into_iter().filter_map(|slot| self.holds.get(slot as usize)).for_each(prefetch);
+        }
     }
 
     /// Checks that a live order's hold can change to that of `size`.
@@ -142,9 +108,13 @@ impl Funds {
     }
 
     /// Holds the funds of the taker, which has become live in `slot`.
-    #[inline(never)]
+    #[inline(always)]
     pub fn on_added(&mut self, slot: u32, ladder: u32, leaves: i64) {
-        let units = self.markets[book_of(ladder)].scale(ladder).units(Hold::size(self.taker.factor, leaves));
+        let units = if leaves == self.taker_lots {
+            self.taker.units
+        } else {
+            self.markets[book_of(ladder)].scale(ladder).units(Hold::size(self.taker.factor, leaves))
+        };
         if slot as usize >= self.holds.len() {
             self.grow(slot);
         }
@@ -168,24 +138,21 @@ impl Funds {
     }
 
     /// Releases the hold of a live order.
-    #[inline(never)]
+    #[inline(always)]
     pub fn on_removed(&mut self, slot: u32, ladder: u32) {
         let hold = &self.holds[slot as usize];
-        self.wallets.add_held(hold.spent_wallet(ladder), -hold.units);
+        self.wallets.add_held(hold.spent_wallet(ladder), hold.units.wrapping_neg());
     }
 
     /// Adjusts the hold of a live order to its new leaves.
-    #[inline(always)]
     pub fn on_changed(&mut self, slot: u32, ladder: u32, leaves: i64) {
-        let hold = &mut self.holds[slot as usize];
-        let units = self.markets[book_of(ladder)].scale(ladder).units(Hold::size(hold.factor, leaves));
-        let increase = units - std::mem::replace(&mut hold.units, units);
-        self.wallets.add_held(hold.spent_wallet(ladder), increase);
+        let scale = self.markets[book_of(ladder)].scale(ladder);
+        self.holds[slot as usize].resize(scale, ladder, leaves, &mut self.wallets);
     }
 
     /// Makes a live order the taker, and reduces its hold to that of `held_lots`.
     pub fn make_taker(&mut self, slot: u32, ladder: u32, held_lots: i64) {
-        self.taker = *self.hold(slot);
+        (self.taker, self.taker_lots) = (*self.hold(slot), 0);
         self.on_changed(slot, ladder, held_lots);
     }
 }

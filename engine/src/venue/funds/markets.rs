@@ -1,43 +1,13 @@
 //! The funded books, with the constants that turn ticks and lots into units.
 
 use super::Funds;
+use super::scales::{HoldScale, TradeScale};
 use crate::funds::Funding;
 use crate::limits::{TICK_LOT_EXPONENT_MAX, TICK_LOT_MANTISSA_MAX};
 use crate::protocol::command::{FeeRates, FundedInstrument, Instrument, WalletId, WideDecimal};
 use crate::protocol::event::RejectReason;
-use crate::protocol::fees::{FillFees, RATE_SCALE, millionth};
+use crate::protocol::fees::FillFees;
 use crate::venue::users::UserName;
-
-/// The units that an order holds per unit of its size. The size of a buy is in ticks × lots, that of a sell in lots.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct HoldScale {
-    whole: u128,
-    millionths: u64,
-    /// The largest size whose hold is within the asset's maximum.
-    size_max: u128,
-}
-
-impl HoldScale {
-    fn new(units: i128, fee_rate: i32, max_units: i128) -> Self {
-        let one = u128::from(RATE_SCALE);
-        let scaled = units as u128 * (one + fee_rate as u128);
-        let size_max = ((max_units as u128 + 1) * one - 1) / scaled;
-        Self { whole: scaled / one, millionths: (scaled % one) as u64, size_max }
-    }
-
-    /// Returns the hold for `size`, or `None` if it exceeds the asset's maximum.
-    #[inline(always)]
-    pub fn checked_units(&self, size: u128) -> Option<i128> {
-        (size <= self.size_max).then(|| self.units(size))
-    }
-
-    /// Returns the hold for a size that is known to be within the maximum.
-    #[inline(always)]
-    pub fn units(&self, size: u128) -> i128 {
-        debug_assert!(size <= self.size_max);
-        size.wrapping_mul(self.whole).wrapping_add(millionth(size.wrapping_mul(self.millionths.into()))) as i128
-    }
-}
 
 /// The terms of a funded book.
 #[derive(Clone, Copy, Debug)]
@@ -50,8 +20,9 @@ pub(crate) struct Market {
     pub fees_wallet: u32,
     /// For buys, then sells.
     scales: [HoldScale; 2],
-    /// Mantissa and exponent of `tick_lot_units`.
-    tick_lot: (u32, u8),
+    pub(super) trade_scale: TradeScale,
+    /// The terms of a fill without fees.
+    no_fees: FillFees,
 }
 
 impl Market {
@@ -62,7 +33,7 @@ impl Market {
 
     #[inline(always)]
     pub fn fill_fees(&self, rates: FeeRates) -> FillFees {
-        FillFees::new(rates.taker, rates.maker, self.tick_lot.0, self.tick_lot.1, self.funding.quote.decimals)
+        self.no_fees.with_rates(rates.taker, rates.maker)
     }
 
     /// Returns the quote and the base wallet of an account.
@@ -78,6 +49,13 @@ impl Market {
 }
 
 impl Funds {
+    pub fn set_market(&mut self, book: u32, market: Market) {
+        let markets = &mut self.markets.0;
+        markets.resize(markets.len().max(book as usize + 1), None);
+        markets[book as usize] = Some(Box::new(market));
+        self.rates.invalidate_caches();
+    }
+
     /// Validates the assets, sizes and fees of an instrument whose terms are valid.
     pub fn new_market(&self, instrument: &FundedInstrument) -> Result<Market, RejectReason> {
         let FundedInstrument { terms, base, quote, rates, fee_cap } = *instrument;
@@ -107,7 +85,8 @@ impl Funds {
                 HoldScale::new(tick_lot_units, fee_cap, quote.max_units()),
                 HoldScale::new(lot_units, 0, base.max_units()),
             ],
-            tick_lot: (mantissa as u32, exponent as u8),
+            trade_scale: TradeScale::new(lot_units, tick_lot_units),
+            no_fees: FillFees::new(0, 0, mantissa as u32, exponent as u8, quote.decimals),
         })
     }
 }
@@ -120,11 +99,6 @@ impl Markets {
     #[inline(always)]
     pub fn get(&self, book: u32) -> Option<&Market> {
         self.0.get(book as usize)?.as_deref()
-    }
-
-    pub fn set(&mut self, book: u32, market: Market) {
-        self.0.resize(self.0.len().max(book as usize + 1), None);
-        self.0[book as usize] = Some(Box::new(market));
     }
 }
 

@@ -1,7 +1,8 @@
 //! The owners' own fee rates.
 
+use super::wallets::Wallets;
 use super::{Funds, Market};
-use crate::limits::FEE_RATE_MAX;
+use crate::limits::{FEE_RATE_MAX, INSTRUMENTS_MAX};
 use crate::protocol::command::FeeRates;
 use crate::venue::users::UserName;
 use std::collections::BTreeMap;
@@ -15,6 +16,14 @@ impl FeeRates {
 
 /// An owner, and an instrument id or `None` for all.
 type RateKey = (UserName, Option<u32>);
+
+/// An owner's rates in the instrument in which a wallet last paid a fee.
+#[derive(Debug, Default)]
+pub(super) struct CachedRates {
+    /// The revision of the rates plus the instrument id.
+    tag: u64,
+    rates: FeeRates,
+}
 
 /// The rates of one owner.
 #[derive(Debug, Default)]
@@ -45,6 +54,8 @@ pub(crate) struct OwnerRates {
     entries: BTreeMap<RateKey, FeeRates>,
     /// A copy by owner number, which spares a trade the search by name.
     schedules: Vec<FeeSchedule>,
+    /// Rises by `INSTRUMENTS_MAX` with every change of a rate or a cap.
+    revision: u64,
 }
 
 impl OwnerRates {
@@ -72,20 +83,52 @@ impl OwnerRates {
         }
     }
 
-    /// Returns an owner's rates in a market, which may exceed its cap.
+    pub(super) fn invalidate_caches(&mut self) {
+        self.revision += u64::from(INSTRUMENTS_MAX);
+    }
+
+    /// Returns the rates that the owners of the taker's and the maker's wallet pay for a trade with each other.
     #[inline(always)]
-    pub(super) fn of(&self, owner: u32, market: &Market) -> FeeRates {
-        let schedule = &self.schedules[owner as usize];
-        match schedule.position(market.instrument) {
+    pub(super) fn charged(
+        &self,
+        market: &Market,
+        wallets: &mut Wallets,
+        [taker, maker]: [u32; 2],
+        is_auction: bool,
+    ) -> FeeRates {
+        let (taker, makers) = if self.entries.is_empty() {
+            (market.funding.rates.taker, market.funding.rates)
+        } else {
+            (self.of(market, wallets, taker).taker, self.of(market, wallets, maker))
+        };
+        FeeRates { maker: if is_auction { makers.taker } else { makers.maker.max(-taker) }, taker }
+    }
+
+    #[inline(always)]
+    fn of(&self, market: &Market, wallets: &mut Wallets, wallet: u32) -> FeeRates {
+        let ((owner, cached), tag) = (wallets.cached_rates(wallet), self.revision | u64::from(market.instrument));
+        if cached.tag != tag {
+            *cached = CachedRates { tag, rates: self.look_up(market, owner) };
+        }
+        cached.rates
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn look_up(&self, market: &Market, owner: u32) -> FeeRates {
+        let (schedule, cap) = (&self.schedules[owner as usize], market.funding.fee_cap);
+        let rates = match schedule.position(market.instrument) {
             Ok(index) => schedule.specific[index].1,
             Err(_) => schedule.general.unwrap_or(market.funding.rates),
-        }
+        };
+        FeeRates { maker: rates.maker.min(cap), taker: rates.taker.min(cap) }
     }
 }
 
 impl Funds {
     /// Sets or removes an owner's rates.
     pub fn set_rates(&mut self, key: RateKey, rates: Option<FeeRates>) {
+        self.rates.invalidate_caches();
         match rates {
             Some(rates) => self.rates.entries.insert(key, rates),
             None => self.rates.entries.remove(&key),

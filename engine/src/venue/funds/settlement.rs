@@ -7,8 +7,7 @@ use crate::limits::TRADES_KEPT;
 use crate::protocol::command::{FeeRates, Side};
 use crate::protocol::event::RejectReason;
 use crate::protocol::fees::{FillFees, fee};
-use crate::venue::busts::{PREFETCH_DISTANCE, Trade, index_of};
-use prefetch::prefetch;
+use crate::venue::busts::{Trade, index_of};
 use std::hint::select_unpredictable;
 
 /// The wallets and rates with which a trade was settled.
@@ -24,13 +23,11 @@ pub(crate) struct Settlement {
 }
 
 impl Settlement {
-    /// Returns the payments of the quantity, the value, the taker's fee and the maker's fee. No product wraps, because
-    /// the funds checks of both orders bound it.
-    #[inline(always)]
+    /// Returns the payments of the quantity, the value, the taker's fee and the maker's fee.
     fn payments(&self, market: &Market, taker_side: Side, price: i64, quantity: i64) -> [Payment; 4] {
-        let units = market.funding.lot_units.wrapping_mul((quantity as u64).into());
-        let value = market.funding.tick_lot_units.wrapping_mul(Hold::size(price as u64, quantity) as i128);
-        let bought = |units: i128| select_unpredictable(taker_side == Side::Buy, units, units.wrapping_neg());
+        let units = market.funding.lot_units * i128::from(quantity);
+        let value = market.funding.tick_lot_units * Hold::size(price as u64, quantity) as i128;
+        let bought = |units: i128| if taker_side == Side::Buy { units } else { -units };
         let ([taker_quote, taker_base], [maker_quote, maker_base]) = (self.taker, self.maker);
         let to = market.fees_wallet;
         [
@@ -54,7 +51,6 @@ impl Settlements {
     #[inline(always)]
     pub fn record(&mut self, settlement: Settlement) {
         let index = index_of(settlement.trade_id);
-        self.0.get(index + PREFETCH_DISTANCE as usize).inspect(|entry| prefetch(*entry));
         if index >= self.0.len() {
             self.grow(index + 1);
         }
@@ -84,49 +80,40 @@ pub(crate) struct Execution {
 
 impl Funds {
     /// Settles a trade between the taker and the live order in `slot` and `ladder`, whose hold it reduces.
-    #[inline(never)]
+    #[inline(always)]
     pub fn settle(&mut self, slot: u32, ladder: u32, execution: Execution) -> FillFees {
         let Execution { trade_id, price, quantity, maker_leaves, is_auction } = execution;
-        self.on_changed(slot, ladder, maker_leaves);
-        let (market, taker, maker) = (&self.markets[book_of(ladder)], self.taker.wallets, self.hold(slot).wallets);
-        let rates = self.charged_rates(market, taker[0], maker[0], is_auction);
-        let (settlement, fees) = (Settlement { trade_id, taker, maker, rates }, market.fill_fees(rates));
-        self.settlements.record(settlement);
-        if self.wallets.changes.is_some() {
-            self.pay_with_postings(trade_id, opposite(ladder), price, quantity);
+        let (market, hold) = (&self.markets[book_of(ladder)], &mut self.holds[slot as usize]);
+        hold.resize(market.scale(ladder), ladder, maker_leaves, &mut self.wallets);
+        let (taker, maker) = (self.taker.wallets, hold.wallets);
+        let rates = self.rates.charged(market, &mut self.wallets, [taker[0], maker[0]], is_auction);
+        self.settlements.record(Settlement { trade_id, taker, maker, rates });
+        let (fees, scale, wallets) = (market.fill_fees(rates), &market.trade_scale, &mut self.wallets);
+        let Some(size) = scale.narrow(Hold::size(price as u64, quantity)).filter(|_| wallets.changes.is_none()) else {
+            self.pay_separately(trade_id, opposite(ladder), price, quantity);
             return fees;
-        }
-        // Netting the payments writes five wallets instead of eight.
-        let [base, value, taker_fee, maker_fee] =
-            settlement.payments(market, side_of(opposite(ladder)), price, quantity);
-        self.wallets.add_total(base.from, -base.units);
-        self.wallets.add_total(base.to, base.units);
-        self.wallets.add_total(value.from, -value.units - taker_fee.units);
-        self.wallets.add_total(value.to, value.units - maker_fee.units);
-        self.wallets.add_total(market.fees_wallet, taker_fee.units + maker_fee.units);
+        };
+        // The net result of `Settlement::payments`, without a branch on the side.
+        let bought = select_unpredictable(side_of(ladder) == Side::Sell, 1, -1);
+        let units = scale.base_units(quantity.wrapping_mul(bought));
+        wallets.add_totals([(taker[1], units), (maker[1], units.wrapping_neg())]);
+        let value = scale.value(size.wrapping_mul(bought));
+        let paid = value.wrapping_add(scale.fee(size, rates.taker));
+        let received = value.wrapping_sub(scale.fee(size, rates.maker));
+        let earned = paid.wrapping_sub(received);
+        wallets.add_totals([(taker[0], paid.wrapping_neg()), (maker[0], received), (market.fees_wallet, earned)]);
         fees
     }
 
+    /// Makes the payments of a trade that needs postings or 128-bit factors.
+    #[inline(never)]
     #[cold]
-    fn pay_with_postings(&mut self, trade_id: u64, taker_ladder: u32, price: i64, quantity: i64) {
+    fn pay_separately(&mut self, trade_id: u64, taker_ladder: u32, price: i64, quantity: i64) {
         let market = &self.markets[book_of(taker_ladder)];
         let settlement = self.settlements.get(trade_id).expect("the settlement was just recorded");
         for payment in settlement.payments(market, side_of(taker_ladder), price, quantity) {
             self.wallets.pay(payment, Some((trade_id, market.instrument)));
         }
-    }
-
-    /// Returns the rates that the owners of two wallets pay for a trade with each other.
-    #[inline(always)]
-    fn charged_rates(&self, market: &Market, taker_wallet: u32, maker_wallet: u32, is_auction: bool) -> FeeRates {
-        let (mut takers, mut makers) = (market.funding.rates, market.funding.rates);
-        if self.rates.count() != 0 {
-            takers = self.rates.of(self.wallets[taker_wallet].owner, market);
-            makers = self.rates.of(self.wallets[maker_wallet].owner, market);
-        }
-        let taker = takers.taker.min(market.funding.fee_cap);
-        let maker = if is_auction { makers.taker } else { makers.maker };
-        FeeRates { maker: maker.min(market.funding.fee_cap).max(-taker), taker }
     }
 
     /// Reverses the settlement of a trade, if it had one, and returns its fees. Fails, with no change, if a deficit

@@ -1,6 +1,7 @@
 //! The wallets. Every change of a balance goes through this file, which keeps the digest and the postings.
 
 use super::AssetEntry;
+use super::rates::CachedRates;
 use crate::collections::registry::Registry;
 use crate::funds::{Balance, DecidedTransfer, FEES_OWNER, Posting, PostingKind};
 use crate::limits::{ASSETS_MAX, WALLETS_MAX};
@@ -36,12 +37,15 @@ pub(crate) struct Wallet {
     /// The owner's number.
     pub owner: u32,
     decimals: u8,
+    cached_rates: CachedRates,
 }
+
+const _: () = assert!(size_of::<Wallet>() == 64, "a wallet is one cache line");
 
 impl Wallet {
     #[inline(always)]
     pub fn available(&self) -> i128 {
-        self.total - self.held
+        self.total.wrapping_sub(self.held)
     }
 }
 
@@ -72,6 +76,7 @@ impl Changes {
     }
 
     #[cold]
+    #[inline(never)]
     fn note_hold(&mut self, wallet: u32, units: i128) {
         if units != 0 {
             self.wallets.push(wallet);
@@ -87,7 +92,8 @@ pub(crate) struct Wallets {
     ids: Vec<WalletId>,
     by_id: BTreeMap<WalletId, u32>,
     by_key: Registry,
-    owners: BTreeMap<UserName, u32>,
+    /// Owner numbers by name. Integers compare faster than bytes.
+    owners: BTreeMap<u128, u32>,
     /// Owner and number of each wallet that is in deficit, and of some that no longer are.
     deficits: BTreeSet<(u32, u32)>,
     weighted_totals: u64,
@@ -130,7 +136,7 @@ impl Wallets {
 
     /// Returns the number of an owner that has a wallet.
     pub fn owner(&self, name: &UserName) -> Option<u32> {
-        self.owners.get(name).copied()
+        self.owners.get(&u128::from_le_bytes(*name)).copied()
     }
 
     pub fn id(&self, wallet: u32) -> &WalletId {
@@ -158,10 +164,17 @@ impl Wallets {
 
     pub(super) fn open(&mut self, id: &WalletId, asset: &AssetEntry) -> u32 {
         let next_owner = self.owners.len() as u32;
-        let owner = *self.owners.entry(id.owner).or_insert(next_owner);
+        let owner = *self.owners.entry(u128::from_le_bytes(id.owner)).or_insert(next_owner);
         let wallet = self.by_key.add(key_of(owner, id.account, asset.number));
         let weight = hash::chain_blocks(hash::SEED, &id.blocks()) | 1;
-        self.wallets.push(Wallet { total: 0, held: 0, weight, owner, decimals: asset.definition.decimals });
+        self.wallets.push(Wallet {
+            total: 0,
+            held: 0,
+            weight,
+            owner,
+            decimals: asset.definition.decimals,
+            cached_rates: CachedRates::default(),
+        });
         self.ids.push(*id);
         self.by_id.insert(*id, wallet);
         if let Some(changes) = &mut self.changes {
@@ -170,33 +183,45 @@ impl Wallets {
         wallet
     }
 
+    /// Returns a wallet's owner, and its cache of that owner's rates.
+    #[inline(always)]
+    pub(super) fn cached_rates(&mut self, wallet: u32) -> (u32, &mut CachedRates) {
+        let entry = &mut self.wallets[wallet as usize];
+        (entry.owner, &mut entry.cached_rates)
+    }
+
     /// Holds more units, or releases them if they are negative.
     #[inline(always)]
     pub fn add_held(&mut self, wallet: u32, units: i128) {
         let entry = &mut self.wallets[wallet as usize];
-        entry.held += units;
+        entry.held = entry.held.wrapping_add(units);
         self.weighted_holds = self.weighted_holds.wrapping_add(entry.weight.wrapping_mul(units as u64));
         if let Some(changes) = &mut self.changes {
             changes.note_hold(wallet, units);
         }
     }
 
-    /// Changes a total without a posting.
+    /// Adds units to the totals of wallets, without postings.
     #[inline(always)]
-    pub fn add_total(&mut self, wallet: u32, units: i128) {
-        let entry = &mut self.wallets[wallet as usize];
-        entry.total += units;
-        self.weighted_totals = self.weighted_totals.wrapping_add(entry.weight.wrapping_mul(units as u64));
+    pub fn add_totals<const N: usize>(&mut self, changes: [(u32, i128); N]) {
+        let (wallets, mut weighted) = (&mut self.wallets[..], self.weighted_totals);
+        for &(wallet, units) in &changes {
+            let entry = &mut wallets[wallet as usize];
+            entry.total = entry.total.wrapping_add(units);
+            weighted = weighted.wrapping_add(entry.weight.wrapping_mul(units as u64));
+        }
+        self.weighted_totals = weighted;
     }
 
     /// Makes a payment and records its postings. `trade` is the id and the instrument of its trade.
     pub fn pay(&mut self, Payment { kind, from, to, units }: Payment, trade: Option<(u64, u32)>) {
         let (payer, payee) = if units < 0 { (to, from) } else { (from, to) };
+        let (trade_id, instrument) = trade.unzip();
         for (number, units) in [(payer, -units.abs()), (payee, units.abs())] {
-            self.add_total(number, units);
-            let (Balance { wallet, total, .. }, (trade_id, instrument)) = (self.balance(number), trade.unzip());
+            self.add_totals([(number, units)]);
             if let Some(changes) = self.changes.as_mut().filter(|_| units != 0) {
-                let amount = Amount { units, ..total };
+                let (wallet, entry) = (self.ids[number as usize], &self.wallets[number as usize]);
+                let [amount, total] = [units, entry.total].map(|units| Amount { units, decimals: entry.decimals });
                 changes.postings.push(Posting { kind, wallet, amount, total, trade_id, instrument });
                 changes.wallets.push(number);
             }

@@ -1,0 +1,104 @@
+//! Finds the two wallets of an order: in a cache, else by numbers, and by name only for the first order.
+
+use super::holds::check_available;
+use super::{Funds, is_trading_owner};
+use crate::book::ladder::book_of;
+use crate::collections::NONE;
+use crate::protocol::event::RejectReason;
+use crate::venue::users::Users;
+
+/// Cache entries per wallet. Few enough collide that the branch on a hit is predictable.
+const ENTRIES_PER_WALLET: usize = 8;
+/// Beyond this size, a hit is no faster than the lookup by numbers.
+const ENTRIES_MAX: usize = 1 << 16;
+
+/// The fields of an order that determine its wallets.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Key {
+    user: u32,
+    account: u32,
+    book: u32,
+}
+
+const EMPTY: (Key, [u32; 2]) = (Key { user: NONE, account: 0, book: NONE }, [NONE; 2]);
+
+/// A direct-mapped cache. Wallets are never deleted and a book's assets never change, so no entry becomes stale.
+#[derive(Debug, Default)]
+pub(super) struct WalletCache {
+    /// The length is a power of two, or 0.
+    entries: Vec<(Key, [u32; 2])>,
+    /// The owner number of each user that has been looked up.
+    owners: Vec<Option<u32>>,
+}
+
+impl WalletCache {
+    /// Users are numbered densely, so they stay neighbours and do not collide.
+    #[inline(always)]
+    fn index(&self, Key { user, account, book }: Key) -> usize {
+        let offset = account.wrapping_mul(0x9e37_79b9).wrapping_add(book.wrapping_mul(0x6a09_e667)) >> 16;
+        (user as usize + offset as usize) & self.entries.len().wrapping_sub(1)
+    }
+
+    pub fn grow(&mut self, wallets: usize) {
+        self.entries.resize((wallets * ENTRIES_PER_WALLET).next_power_of_two().min(ENTRIES_MAX), EMPTY);
+    }
+}
+
+impl Funds {
+    /// Returns an order's quote and base wallet. One must exist, and the other is opened only if `units` are available.
+    #[inline(always)]
+    pub(super) fn order_wallets(
+        &mut self,
+        users: &Users,
+        user: u32,
+        account: u32,
+        ladder: u32,
+        units: i128,
+    ) -> Result<[u32; 2], RejectReason> {
+        let key = Key { user, account, book: book_of(ladder) };
+        let index = self.cache.index(key);
+        let (cached, wallets) = self.cache.entries[index];
+        if cached == key {
+            return Ok(wallets);
+        }
+        self.fill_cache(users, user, account, ladder, units).map(|()| self.cache.entries[self.cache.index(key)].1)
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn fill_cache(
+        &mut self,
+        users: &Users,
+        user: u32,
+        account: u32,
+        ladder: u32,
+        units: i128,
+    ) -> Result<(), RejectReason> {
+        let key = Key { user, account, book: book_of(ladder) };
+        let owner = self.owner_number(users, user).ok_or(RejectReason::InsufficientFunds)?;
+        let market = &self.markets[key.book];
+        let wallets = match market.assets.map(|asset| self.wallets.find_by_numbers(owner, account, asset)) {
+            [Some(quote), Some(base)] => [quote, base],
+            [None, None] => return Err(RejectReason::InsufficientFunds),
+            found => {
+                check_available(units, found[ladder as usize % 2].map_or(0, |spent| self.wallets[spent].available()))?;
+                let ids = market.wallet_ids(*users.name(user), account);
+                self.wallets.check_capacity(&ids)?;
+                ids.map(|id| self.open_wallet(&id))
+            }
+        };
+        let index = self.cache.index(key);
+        self.cache.entries[index] = (key, wallets);
+        Ok(())
+    }
+
+    /// Returns the owner number of a user that has a wallet and may trade with it.
+    fn owner_number(&mut self, users: &Users, user: u32) -> Option<u32> {
+        self.cache.owners.resize(users.count() as usize, None);
+        let owner = &mut self.cache.owners[user as usize];
+        if owner.is_none() && is_trading_owner(users.name(user)) {
+            *owner = self.wallets.owner(users.name(user));
+        }
+        *owner
+    }
+}
