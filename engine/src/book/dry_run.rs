@@ -80,7 +80,7 @@ impl Books {
     fn dry_run_at(&self, level: u32, taker: &Taker, quantity: i64, now_ns: i64) -> LevelResult {
         let (mut result, mut hidden) = (LevelResult::default(), 0);
         let mut slot = self.ladders[level].head;
-        while slot != NONE {
+        while slot != NONE && result.traded + result.decremented < quantity {
             let (order, remaining) = (&self.orders[slot], quantity - result.traded - result.decremented);
             if self.is_expired(slot, now_ns) {
                 // An expired order would be cancelled, not traded.
