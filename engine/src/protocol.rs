@@ -21,6 +21,7 @@ pub mod limit_order;
 pub mod message;
 pub mod optional;
 pub mod order_body;
+pub mod party;
 pub mod recipients;
 pub mod rows;
 pub mod trailer;

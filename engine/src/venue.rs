@@ -6,6 +6,7 @@ pub mod calendars;
 pub mod funds;
 pub mod grace_periods;
 pub mod instrument_rules;
+pub mod ladder_ids;
 pub mod life_cycles;
 pub mod phases;
 pub mod risk;

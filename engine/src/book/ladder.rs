@@ -8,7 +8,7 @@ use crate::book::orders::{Order, Orders};
 use crate::collections::NONE;
 use crate::collections::trie::{Nodes, STRIDE_BITS};
 use crate::limits::{INSTRUMENTS_MAX, PRICE_BITS};
-use crate::protocol::command::Side;
+pub use crate::venue::ladder_ids::{book_of, ladder_of, opposite, side_of};
 use std::hint::select_unpredictable;
 
 /// The FIFO queue of orders at one price on one side.
@@ -71,28 +71,6 @@ pub struct Ladders {
     levels: Vec<Level>,
     free: u32,
     nodes: Nodes,
-}
-
-/// Returns the ladder for one side of a book.
-#[inline]
-pub fn ladder_of(book: u32, side: Side) -> u32 {
-    book << 1 | u32::from(side == Side::Sell)
-}
-
-/// Returns the other ladder of the same book.
-#[inline]
-pub fn opposite(ladder: u32) -> u32 {
-    ladder ^ 1
-}
-
-#[inline]
-pub fn book_of(ladder: u32) -> u32 {
-    ladder / 2
-}
-
-#[inline]
-pub fn side_of(ladder: u32) -> Side {
-    if ladder & 1 == 0 { Side::Buy } else { Side::Sell }
 }
 
 /// Converts a price to its key in a ladder, or a key back to its price.
@@ -281,6 +259,7 @@ impl std::ops::IndexMut<u32> for Ladders {
 mod tests {
     use super::*;
     use crate::book::orders::BLANK;
+    use crate::protocol::command::Side;
     use proptest::prelude::*;
     use std::collections::BTreeMap;
 

@@ -1,6 +1,6 @@
 //! The fees that travel with a fill or a bust, so that no reader needs the rates that applied at the time.
 
-use crate::protocol::recipients::Recipient;
+use crate::protocol::party::Recipient;
 use crate::protocol::rows::EventRow;
 use std::fmt;
 

@@ -2,7 +2,6 @@
 
 use crate::protocol::command::Instrument;
 use crate::protocol::hash;
-use crate::venue::users::UserName;
 use messages::{
     define_asset_codec, define_funded_instrument_codec, deposit_codec, set_fees_codec, settle_withdrawal_codec,
     transfer_codec, withdraw_codec,
@@ -78,7 +77,7 @@ pub struct SetFees {
     /// Instrument id; `None` for all.
     pub instrument: Option<u32>,
     /// `None` for the instrument's own rates.
-    pub owner: Option<UserName>,
+    pub owner: Option<[u8; 16]>,
     /// Maker rate. Both rates are `None` to remove an owner's rates.
     pub maker: Option<i32>,
     /// Taker rate.
@@ -89,7 +88,7 @@ pub struct SetFees {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct WalletId {
     /// The operator, a user, a tenant or one of the venue's own names.
-    pub owner: UserName,
+    pub owner: [u8; 16],
     /// The account, as given in orders.
     pub account: u32,
     /// The asset that it holds.
@@ -144,7 +143,7 @@ pub enum TransferAction {
         /// The amount to move.
         amount: WideDecimal,
         /// Owner of the wallet to credit.
-        to_owner: UserName,
+        to_owner: [u8; 16],
         /// Account of the wallet to credit.
         to_account: u32,
     },

@@ -1,15 +1,7 @@
 //! The recipients of an event.
 
 use crate::protocol::event::Event;
-
-/// The party for which an event is encoded. It matters only for fills and busts, where each party gets its own side.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Recipient {
-    /// The event's session; for a trade, the taker.
-    Owner,
-    /// The resting side of a trade.
-    Maker,
-}
+pub use crate::protocol::party::Recipient;
 
 impl Event {
     /// Returns the event's session; for a fill or a bust, the taker's.

@@ -1,8 +1,8 @@
 //! Defining assets and funded instruments, and setting fee rates.
 
-use super::CommandResult;
+use super::{CommandResult, check};
 use crate::engine::Engine;
-use crate::limits::{ASSETS_MAX, FEE_RATE_MAX, OWNER_RATES_MAX};
+use crate::limits::{ASSET_DECIMALS_MAX, ASSETS_MAX, FEE_RATE_MAX, OWNER_RATES_MAX};
 use crate::protocol::command::{Asset, FeeRates, FundedInstrument, FundsCommand, SetFees};
 use crate::protocol::event::{Event, RejectReason};
 use crate::venue::funds::{AssetEntry, is_trading_owner};
@@ -28,9 +28,10 @@ impl Engine {
     /// Defines an asset and opens the venue's own wallets for it.
     pub(crate) fn define_asset(&mut self, asset: Asset) -> CommandResult {
         let funds = &mut self.funds;
+        let is_valid = check::is_valid_symbol(&asset.name) && asset.decimals <= ASSET_DECIMALS_MAX;
         match funds.assets.get(&asset.name) {
             Some(existing) if existing.definition == asset => return Ok(()),
-            None if asset.is_valid() && funds.assets.len() < ASSETS_MAX => {}
+            None if is_valid && funds.assets.len() < ASSETS_MAX => {}
             _ => return Err(RejectReason::InvalidAsset),
         }
         let wallets = [asset.external_wallet(), asset.fees_wallet()];

@@ -5,7 +5,7 @@ use crate::book::ladder::side_of;
 use crate::book::taker::Taker;
 use crate::engine::Engine;
 use crate::protocol::command::{NewOrder, OrdType, Side};
-use crate::venue::funds::Hold;
+use crate::venue::funds::{FundsCheck, Hold};
 
 impl Engine {
     /// Checks a new order in a funded book. A market buy needs what it would trade for.
@@ -14,7 +14,8 @@ impl Engine {
         let factor = Hold::factor(taker.ladder, order.price);
         let is_market_buy = order.ord_type == OrdType::Market && order.side == Side::Buy;
         let size = if is_market_buy { self.books.cost(taker, self.time_ns) } else { Hold::size(factor, taker.leaves) };
-        self.funds.admit(&self.users, taker, factor, size)
+        let Taker { user, account, ladder, leaves, .. } = *taker;
+        self.funds.admit(&self.users, FundsCheck { user, account, ladder, leaves, factor, size })
     }
 
     /// Returns true if the triggered stop-market order in `slot` is a buy that its owner cannot pay for.

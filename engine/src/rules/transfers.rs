@@ -2,11 +2,11 @@
 
 use super::{CommandResult, check};
 use crate::engine::Engine;
-use crate::funds::{DecidedTransfer, EXTERNAL_OWNER, PostingKind};
 use crate::limits::{SOURCES_MAX, WITHDRAWALS_MAX};
 use crate::protocol::command::{SourceName, Transfer, TransferAction, WalletId, WideDecimal};
 use crate::protocol::event::RejectReason;
 use crate::protocol::fees::Amount;
+use crate::venue::funds::records::{DecidedTransfer, EXTERNAL_OWNER, PostingKind};
 use crate::venue::funds::{Funds, Payment, Withdrawal};
 
 impl Engine {

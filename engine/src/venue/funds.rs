@@ -9,13 +9,14 @@ mod holds;
 mod lookup;
 mod markets;
 mod rates;
+pub mod records;
 mod scales;
 mod settlement;
 mod transfers;
 mod wallets;
 
 pub(crate) use assets::AssetEntry;
-pub(crate) use holds::Hold;
+pub(crate) use holds::{FundsCheck, Hold};
 pub(crate) use markets::Market;
 pub(crate) use settlement::{Execution, Settlement};
 pub(crate) use transfers::{Source, Withdrawal};

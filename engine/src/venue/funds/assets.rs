@@ -1,10 +1,9 @@
 //! Assets, and the conversion of decimal amounts to their units.
 
-use crate::funds::{EXTERNAL_OWNER, FEES_OWNER};
-use crate::limits::{ASSET_DECIMALS_MAX, SUPPLY_MAX_UNITS, SUPPLY_MAX_WHOLE};
+use super::records::{EXTERNAL_OWNER, FEES_OWNER};
+use crate::limits::{SUPPLY_MAX_UNITS, SUPPLY_MAX_WHOLE};
 use crate::protocol::command::{Asset, WalletId, WideDecimal};
 use crate::protocol::fees::Amount;
-use crate::rules::check;
 
 /// A defined asset.
 #[derive(Clone, Copy, Debug)]
@@ -15,10 +14,6 @@ pub(crate) struct AssetEntry {
 }
 
 impl Asset {
-    pub(crate) fn is_valid(&self) -> bool {
-        check::is_valid_symbol(&self.name) && self.decimals <= ASSET_DECIMALS_MAX
-    }
-
     /// Returns the largest supply, hold or transfer.
     pub(crate) fn max_units(&self) -> i128 {
         SUPPLY_MAX_UNITS.min(SUPPLY_MAX_WHOLE * 10_i128.pow(self.decimals.into()))

@@ -6,10 +6,8 @@
 use super::Funds;
 use super::scales::HoldScale;
 use super::wallets::Wallets;
-use crate::book::ladder::book_of;
-use crate::book::taker::Taker;
 use crate::protocol::event::RejectReason;
-use crate::rules::{CommandResult, check};
+use crate::venue::ladder_ids::book_of;
 use crate::venue::users::Users;
 use prefetch::prefetch;
 use std::collections::TryReserveError;
@@ -53,24 +51,36 @@ impl Hold {
     }
 }
 
+/// A new order as the funds check sees it.
+#[derive(Clone, Copy)]
+pub(crate) struct FundsCheck {
+    pub user: u32,
+    pub account: u32,
+    pub ladder: u32,
+    pub leaves: i64,
+    pub factor: u64,
+    /// The size that it must be able to pay for.
+    pub size: u128,
+}
+
 #[inline(always)]
-pub(super) fn check_available(needed: i128, available: i128) -> CommandResult {
+pub(super) fn check_available(needed: i128, available: i128) -> Result<(), RejectReason> {
     if needed <= available { Ok(()) } else { check_nothing_needed(needed) }
 }
 
 /// A wallet in deficit still allows a command that needs nothing.
 #[cold]
-fn check_nothing_needed(needed: i128) -> CommandResult {
+fn check_nothing_needed(needed: i128) -> Result<(), RejectReason> {
     if needed <= 0 { Ok(()) } else { Err(RejectReason::InsufficientFunds) }
 }
 
 impl Funds {
-    /// Checks that a new order can pay for `size`, opens its wallets and makes it the taker.
+    /// Checks that a new order can pay, opens its wallets and makes it the taker.
     #[inline(always)]
-    pub fn admit(&mut self, users: &Users, taker: &Taker, factor: u64, size: u128) -> CommandResult {
-        let Taker { user, account, ladder, leaves, .. } = *taker;
+    pub fn admit(&mut self, users: &Users, order: FundsCheck) -> Result<(), RejectReason> {
+        let FundsCheck { user, account, ladder, leaves, factor, size } = order;
         let Some(units) = self.markets[book_of(ladder)].scale(ladder).checked_units(size) else {
-            return check::reject(RejectReason::InsufficientFunds);
+            return Err(RejectReason::InsufficientFunds);
         };
         let wallets = self.order_wallets(users, user, account, ladder, units)?;
         (self.taker, self.taker_lots) = (Hold { units, factor, wallets }, leaves);
@@ -92,14 +102,14 @@ impl Funds {
 
     /// Checks that a live order's hold can change to that of `size`.
     #[inline]
-    pub fn check_increase(&self, slot: u32, ladder: u32, size: u128) -> CommandResult {
+    pub fn check_increase(&self, slot: u32, ladder: u32, size: u128) -> Result<(), RejectReason> {
         let (hold, scale) = (self.hold(slot), self.markets[book_of(ladder)].scale(ladder));
         let units = scale.checked_units(size).ok_or(RejectReason::InsufficientFunds)?;
         check_available(units - hold.units, self.wallets[hold.spent_wallet(ladder)].available())
     }
 
     /// Checks the funds for a replace and notes its price, which the next hook applies to the hold.
-    pub fn admit_replace(&mut self, slot: u32, ladder: u32, price: i64, leaves: i64) -> CommandResult {
+    pub fn admit_replace(&mut self, slot: u32, ladder: u32, price: i64, leaves: i64) -> Result<(), RejectReason> {
         // The replace of a stop-market order sets its stop price, not a limit.
         let factor = Hold::factor(ladder, (self.hold(slot).factor != 0).then_some(price));
         self.check_increase(slot, ladder, Hold::size(factor, leaves))?;

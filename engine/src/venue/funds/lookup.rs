@@ -2,9 +2,9 @@
 
 use super::holds::check_available;
 use super::{Funds, is_trading_owner};
-use crate::book::ladder::book_of;
 use crate::collections::NONE;
 use crate::protocol::event::RejectReason;
+use crate::venue::ladder_ids::book_of;
 use crate::venue::users::Users;
 
 /// Cache entries per wallet. Few enough collide that the branch on a hit is predictable.

@@ -1,8 +1,8 @@
 //! The funded books, with the constants that turn ticks and lots into units.
 
 use super::Funds;
+use super::records::Funding;
 use super::scales::{HoldScale, TradeScale};
-use crate::funds::Funding;
 use crate::limits::{TICK_LOT_EXPONENT_MAX, TICK_LOT_MANTISSA_MAX};
 use crate::protocol::command::{FeeRates, FundedInstrument, Instrument, WalletId, WideDecimal};
 use crate::protocol::event::RejectReason;

@@ -1,6 +1,6 @@
 //! The owners' own fee rates.
 
-use super::wallets::Wallets;
+use super::wallets::{CachedRates, Wallets};
 use super::{Funds, Market};
 use crate::limits::{FEE_RATE_MAX, INSTRUMENTS_MAX};
 use crate::protocol::command::FeeRates;
@@ -16,14 +16,6 @@ impl FeeRates {
 
 /// An owner, and an instrument id or `None` for all.
 type RateKey = (UserName, Option<u32>);
-
-/// An owner's rates in the instrument in which a wallet last paid a fee.
-#[derive(Debug, Default)]
-pub(super) struct CachedRates {
-    /// The revision of the rates plus the instrument id.
-    tag: u64,
-    rates: FeeRates,
-}
 
 /// The rates of one owner.
 #[derive(Debug, Default)]

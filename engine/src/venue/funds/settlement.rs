@@ -1,13 +1,13 @@
 //! Settles trades, and reverses them for a bust.
 
+use super::records::PostingKind;
 use super::{Funds, Hold, Market, Payment};
-use crate::book::ladder::{book_of, opposite, side_of};
-use crate::funds::PostingKind;
 use crate::limits::TRADES_KEPT;
 use crate::protocol::command::{FeeRates, Side};
 use crate::protocol::event::RejectReason;
 use crate::protocol::fees::{FillFees, fee};
 use crate::venue::busts::{Trade, index_of};
+use crate::venue::ladder_ids::{book_of, opposite, side_of};
 use std::hint::select_unpredictable;
 
 /// The wallets and rates with which a trade was settled.

@@ -4,7 +4,6 @@ use crate::limits::TRANSFERS_KEPT;
 use crate::protocol::command::{SourceName, WalletId};
 use crate::protocol::event::RejectReason;
 use crate::protocol::fees::Amount;
-use crate::rules::CommandResult;
 use crate::venue::users::UserName;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -15,12 +14,12 @@ pub(crate) struct Source {
     /// The last number at the latest restore; 0 if the source has seen none.
     pub restored_after: u64,
     /// Digest and result of the latest transfers, oldest first.
-    pub results: VecDeque<(u64, CommandResult)>,
+    pub results: VecDeque<(u64, Result<(), RejectReason>)>,
 }
 
 impl Source {
     /// Consumes the next number.
-    pub fn record(&mut self, digest: u64, result: CommandResult) {
+    pub fn record(&mut self, digest: u64, result: Result<(), RejectReason>) {
         if self.results.len() == TRANSFERS_KEPT {
             self.results.pop_front();
         }
@@ -29,7 +28,7 @@ impl Source {
     }
 
     /// Returns the result for a transfer whose number is already consumed.
-    pub fn repeat(&self, number: u64, digest: u64) -> CommandResult {
+    pub fn repeat(&self, number: u64, digest: u64) -> Result<(), RejectReason> {
         match self.results.iter().nth_back((self.last_number - number) as usize) {
             Some(&(original, result)) if original == digest => result,
             Some(_) => Err(RejectReason::TransferNumberReused),

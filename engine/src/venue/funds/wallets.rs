@@ -1,15 +1,13 @@
 //! The wallets. Every change of a balance goes through this file, which keeps the digest and the postings.
 
 use super::AssetEntry;
-use super::rates::CachedRates;
+use super::records::{Balance, DecidedTransfer, FEES_OWNER, Posting, PostingKind};
 use crate::collections::registry::Registry;
-use crate::funds::{Balance, DecidedTransfer, FEES_OWNER, Posting, PostingKind};
 use crate::limits::{ASSETS_MAX, WALLETS_MAX};
-use crate::protocol::command::WalletId;
+use crate::protocol::command::{FeeRates, WalletId};
 use crate::protocol::event::RejectReason;
 use crate::protocol::fees::Amount;
 use crate::protocol::hash;
-use crate::rules::CommandResult;
 use crate::venue::users::{OPERATOR, UserName, is_user_name};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,6 +22,14 @@ impl WalletId {
     pub(crate) fn is_addressable(&self) -> bool {
         is_trading_owner(&self.owner) || (self.owner, self.account) == (FEES_OWNER, 0)
     }
+}
+
+/// An owner's rates in the instrument in which a wallet last paid a fee.
+#[derive(Debug, Default)]
+pub(super) struct CachedRates {
+    /// The revision of the rates plus the instrument id.
+    pub tag: u64,
+    pub rates: FeeRates,
 }
 
 /// The fields of a wallet that orders use, in one cache line.
@@ -157,7 +163,7 @@ impl Wallets {
     }
 
     /// Checks that those of `ids` that are not open can be opened.
-    pub fn check_capacity(&self, ids: &[WalletId]) -> CommandResult {
+    pub fn check_capacity(&self, ids: &[WalletId]) -> Result<(), RejectReason> {
         let missing = ids.iter().filter(|id| self.find(id).is_none()).count();
         if self.wallets.len() + missing <= WALLETS_MAX { Ok(()) } else { Err(RejectReason::TooManyWallets) }
     }
