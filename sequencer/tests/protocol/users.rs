@@ -13,6 +13,7 @@ use sequencer::session::users::{ALL_ROLES, OPERATOR, User, is_allowed};
 
 const TRADE: Roles = Roles(1);
 const ADMINISTER: Roles = Roles(2);
+const TREASURY: Roles = Roles(32);
 
 fn user_claim(letter: u8, session: u32, roles: Roles) -> Claim {
     let mut name = [0; 16];
@@ -76,10 +77,9 @@ fn every_command_of_the_engine_needs_a_role() {
         assert!(commands.len() >= 6);
         for template in commands {
             assert!(!is_allowed(Roles(0), template, logic_version), "{template}");
-            assert!(
-                is_allowed(TRADE, template, logic_version) != is_allowed(ADMINISTER, template, logic_version),
-                "{template}"
-            );
+            let allowed = [TRADE, ADMINISTER, TREASURY].map(|roles| is_allowed(roles, template, logic_version));
+            assert_eq!(allowed.into_iter().filter(|allowed| *allowed).count(), 1, "{template}");
+            assert_eq!(allowed[2], (163..=166).contains(&template), "only transfers need the treasury role");
         }
     }
     assert!(is_allowed(Roles(0), set_halt_codec::SBE_TEMPLATE_ID, HALTS - 1), "the engine refuses it");
