@@ -5,6 +5,7 @@ pub mod client;
 pub mod controls;
 pub mod link_client;
 pub mod logon;
+pub mod markets;
 pub mod member;
 pub mod member_list;
 pub mod node;
@@ -12,5 +13,6 @@ pub mod origins; // makes clients act like gateways
 pub mod outbound;
 pub mod recorder;
 pub mod session_log;
+pub mod treasury;
 pub mod users;
 pub mod workload;

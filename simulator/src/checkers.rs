@@ -8,6 +8,7 @@ pub mod consensus;
 pub mod delivery;
 pub mod durability;
 pub mod event_stream;
+pub mod funds;
 pub mod idempotency;
 pub mod in_flight;
 pub mod issued_ids;

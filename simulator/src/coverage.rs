@@ -1,10 +1,14 @@
 //! Derives coverage statistics from the live engine's events.
 
+use crate::checkers::funds::TRANSFER_TEMPLATES;
 use crate::report::{Count, RunReport};
+use engine::Recipient;
 use engine::event::{CancelReason, Event, MassCancelResponse, RejectReason};
 use messages::outcome_kind::OutcomeKind;
 use messages::session_end::SessionEnd;
-use messages::{drop_copy_codec, set_halt_codec, tick_codec};
+use messages::{
+    amend_instrument_codec, drop_copy_codec, set_fees_codec, set_halt_codec, settle_withdrawal_codec, tick_codec,
+};
 use sequencer::log::frame::SequencedFrame;
 use sequencer::replica::Applied;
 
@@ -36,7 +40,32 @@ pub fn executed(frame: &SequencedFrame, applied: Applied, events: &[Event], repo
         if let Some(count) = of_event(event) {
             report.count(count);
         }
+        count_funds(event, report);
     }
+}
+
+fn count_funds(event: &Event, report: &mut RunReport) {
+    let count = match event {
+        Event::Filled(fill) if fill.fees.is_funded() => {
+            report.add(Count::FundedAuctionFills, fill.auction.into());
+            report.add(Count::Rebates, (fill.fees.rate(Recipient::Maker) < 0).into());
+            Count::FundedFills
+        }
+        Event::TradeBusted(bust) if bust.fees.is_funded() => Count::FundedBusts,
+        Event::Rejected(event) if TRANSFER_TEMPLATES.contains(&event.template) => Count::FundsTransfersRejected,
+        Event::Rejected(event) if event.reason == RejectReason::InsufficientFunds => Count::FundsRejects,
+        Event::Cancelled(event) if event.reason == CancelReason::InsufficientFunds => Count::FundsCancels,
+        Event::Administered(event) => match event.template {
+            set_fees_codec::SBE_TEMPLATE_ID => Count::FeesSet,
+            amend_instrument_codec::SBE_TEMPLATE_ID => Count::Amendments,
+            template if !TRANSFER_TEMPLATES.contains(&template) => return,
+            _ if event.id != 0 => Count::FundsTransfersRepeated,
+            settle_withdrawal_codec::SBE_TEMPLATE_ID => Count::WithdrawalsSettled,
+            _ => Count::FundsTransfers,
+        },
+        _ => return,
+    };
+    report.count(count);
 }
 
 fn of_event(event: &Event) -> Option<Count> {

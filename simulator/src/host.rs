@@ -5,6 +5,7 @@ use client::config::Claim;
 use client::link::Slot;
 use engine::LiveOrder;
 use sequencer::client::missed::LastEvent;
+use sequencer::replica::Replica;
 use std::any::Any;
 use std::collections::BTreeMap;
 
@@ -72,6 +73,14 @@ pub trait Host: Any {
 
     /// Returns one of those blocks, counted from 0.
     fn block(&mut self, index: usize) -> &[u8];
+
+    /// Returns the seq that a recorder must reach to have every command that was acknowledged; 0 if it never lags.
+    fn acknowledged_seq(&self) -> u64 {
+        0
+    }
+
+    /// Returns the state from which a recorder responds to queries, or `None` while none runs.
+    fn recorded(&mut self) -> Option<&Replica>;
 
     /// Returns a session's live orders, or `None` while no recorder runs.
     fn orders(&self, session: u32) -> Option<SessionOrders>;

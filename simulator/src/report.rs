@@ -127,6 +127,34 @@ pub enum Count {
     LoggedOffDisabled,
     /// Logons refused because their user was disabled.
     DisabledRefused,
+    /// Comparisons of all wallets with the checker's ledger and with a recount of the holds.
+    FundsAudits,
+    /// Trades that moved funds.
+    FundedFills,
+    /// Those of them in an auction.
+    FundedAuctionFills,
+    /// Those of them whose maker had a negative rate.
+    Rebates,
+    /// Busts that moved funds.
+    FundedBusts,
+    /// Wallets that a bust left below their holds.
+    Deficits,
+    /// Orders and replaces rejected for insufficient funds.
+    FundsRejects,
+    /// Triggered stops cancelled for insufficient funds.
+    FundsCancels,
+    /// Changes of fee rates.
+    FeesSet,
+    /// Instruments amended.
+    Amendments,
+    /// Deposits, withdrawals and transfers between wallets that were accepted.
+    FundsTransfers,
+    /// Pending withdrawals that were paid or released.
+    WithdrawalsSettled,
+    /// Retries of accepted transfers.
+    FundsTransfersRepeated,
+    /// Transfers that were rejected.
+    FundsTransfersRejected,
     /// Elections won.
     Elections,
     /// Votes granted to other members.
@@ -230,7 +258,7 @@ pub enum Count {
 }
 
 /// Names, in the order of [`Count`].
-pub const COUNT_NAMES: [&str; 111] = [
+pub const COUNT_NAMES: [&str; 125] = [
     "commands",
     "executed",
     "fills",
@@ -292,6 +320,20 @@ pub const COUNT_NAMES: [&str; 111] = [
     "keys_reused",
     "logged_off_disabled",
     "disabled_refused",
+    "funds_audits",
+    "funded_fills",
+    "funded_auction_fills",
+    "rebates",
+    "funded_busts",
+    "deficits",
+    "funds_rejects",
+    "funds_cancels",
+    "fees_set",
+    "amendments",
+    "funds_transfers",
+    "withdrawals_settled",
+    "funds_transfers_repeated",
+    "funds_transfers_rejected",
     "elections",
     "votes",
     "promotions",

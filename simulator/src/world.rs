@@ -4,7 +4,7 @@
 use crate::actors::client::SimulatedClient;
 use crate::actors::link_client::LinkClient;
 use crate::actors::member_list::MemberList;
-use crate::actors::users::user;
+use crate::actors::users::{treasurer, user};
 use crate::actors::workload::{AdminRole, Workload};
 use crate::checkers::checker::Checker;
 use crate::context::{Context, NODE_WEIGHT, START_NS, STEP_NS};
@@ -38,6 +38,9 @@ const FAULT_DURATION_NS: (i64, i64) = (1_000_000, 60_000_000);
 /// decisions, such as a return to UDP, need a stable connection.
 const FAULTS_KEPT_ONE_IN: [u64; 3] = [1, 4, 32];
 
+/// One seed in this many is funded. The number is coprime to those that choose the durability and the rate of faults.
+const FUNDED_EVERY: u64 = 5;
+
 /// [`WorldConfig::session_expiry_ns`] of complete runs. Most reconnects take less time, so abandoned sessions expire
 /// but live sessions rarely do.
 pub const SESSION_EXPIRY_NS: i64 = 60_000_000;
@@ -57,6 +60,8 @@ pub struct WorldConfig {
     pub clients: usize,
     /// True if those clients run the production client, instead of driving the session protocol directly.
     pub real_clients: bool,
+    /// True if those clients trade funded instruments, with scarce funds.
+    pub is_funded: bool,
     /// The faults that may be injected, a subset of [`Faults::all`].
     pub faults: Faults,
     /// The time scale. Only a controlled world supports production timing.
@@ -79,6 +84,7 @@ impl WorldConfig {
             session_expiry_ns,
             clients: 3,
             real_clients: false,
+            is_funded: seed % FUNDED_EVERY == 2,
             faults,
             timing: Timing::Fast,
         }
@@ -102,13 +108,14 @@ fn new_clients(
     let has_operator = config.faults.has(Fault::Operator);
     let (mut clients, mut links) = (Vec::new(), Vec::new());
     for index in 0..config.clients {
-        let (mut random, user) = (Random::new(random.next_u64()), user(index));
+        let mut random = Random::new(random.next_u64());
+        let user = if config.is_funded && index == 2 { treasurer() } else { user(index) };
         let role = AdminRole::of(&user, has_operator);
         if config.real_clients {
             links.push(LinkClient::with_workload(random, user, role, config.nodes, config.durability));
             continue;
         }
-        let workload = Workload::new(&mut random, role);
+        let workload = Workload::new(&mut random, user.roles, role);
         let mut client = SimulatedClient::new(random, user, workload);
         if let Servers::Cluster(cluster) = servers {
             client.members = MemberList::new(config.nodes, cluster.profile.election_timeout_ns);
@@ -152,8 +159,8 @@ impl World {
         let mut random = Random::new(config.seed);
         let (clients, links) = new_clients(&config, &servers, &mut random);
         let (network, checker, report) = (Network::default(), Checker::new(config.durability), RunReport::default());
-        let context =
-            Context { now_ns: START_NS, skipped_ns: 0, timing: config.timing, random, network, checker, report };
+        let (timing, treasury) = (config.timing, config.is_funded.then(Default::default));
+        let context = Context { now_ns: START_NS, skipped_ns: 0, timing, random, network, checker, treasury, report };
         Self { config, context, servers, clients, links, takeover_clients: Vec::new(), step_divisor: 1 }
     }
 

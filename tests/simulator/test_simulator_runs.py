@@ -12,6 +12,7 @@ from seriatim.tools.sim.mutants import ALL_MUTANTS, ROOT, run_mutants
 
 FLOORS = {
     **dict.fromkeys(COUNTS, 20),
+    "deficits": 5,
     "expired": 5,
     "expired_refused": 1,
     "mass_cancels_in_pieces": 2,
@@ -28,7 +29,7 @@ def test_the_first_seeds_violate_no_invariant(options: str):
     result = CliRunner().invoke(cli, ["sim", "--seeds", "20", "--json", *options.split()])
     report = json.loads(result.stdout)
     assert (result.exit_code, report["failed"]) == (0, [])
-    assert all(report["exercised"][name] for name in ("executed", "crashes", "cuts"))
+    assert all(report["exercised"][name] for name in ("executed", "crashes", "cuts", "funded_fills", "funds_audits"))
 
 
 @pytest.mark.system
@@ -37,6 +38,13 @@ def test_no_seed_violates_an_invariant_and_everything_is_exercised():
     report = json.loads(result.stdout)
     assert (result.exit_code, report["failed"]) == (0, [])
     assert {name: count for name, count in report["exercised"].items() if count < FLOORS[name]} == {}
+
+
+def test_the_funded_seeds_exercise_every_check_of_funds():
+    outcomes = [run(Simulation(seed)) for seed in range(2, 30, 5)]
+    assert [outcome.violation for outcome in outcomes if outcome.violation] == []
+    names = COUNTS[COUNTS.index("funds_audits") :]
+    assert [name for name in names if not any(outcome.exercised[name] for outcome in outcomes)] == []
 
 
 def test_no_seed_gives_another_run_the_second_time():

@@ -124,6 +124,7 @@ def command(
     After every step the simulator checks that no acknowledged command is lost or executed twice, that replicas agree,
     and that the log has no gap. At the end it checks that all clients catch up. In a cluster it also checks that each
     term has one leader, that only blocks on a majority of the disks are executed, and that all intact members converge.
+    Every fifth seed trades with scarce funds, and checks balances, holds, fees and transfers.
 
     A seed gives the same run on every machine. The exit code is 1 if an invariant is violated.
 

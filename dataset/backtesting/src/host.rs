@@ -10,6 +10,7 @@ use client::link::Slot;
 use dataset::import::log_builder::LogBuilder;
 use dataset::play::Step;
 use sequencer::client::missed::LastEvent;
+use sequencer::replica::Replica;
 use simulator::environment::transport::SimulatedLink;
 use simulator::host::{Host, SessionOrders};
 use std::cell::RefCell;
@@ -49,6 +50,8 @@ pub struct BacktestHost {
     pub alarm_ns: i64,
     /// The number of steps at this instant in which a client's message has arrived.
     round_trips: u32,
+    /// The recorder's violation, as of the last step.
+    violation: Option<String>,
 }
 
 impl BacktestHost {
@@ -67,6 +70,7 @@ impl BacktestHost {
             has_all_steps: false,
             alarm_ns: i64::MAX,
             round_trips: 0,
+            violation: None,
         }
     }
 
@@ -192,6 +196,7 @@ impl Host for BacktestHost {
         let (clock_ns, delivered_ns) = (self.client_clock_ns(), self.delivered_ns());
         let (log, recorder) = (self.node.log.get_mut(), self.recorder.get_mut());
         self.clients.run(now_ns, clock_ns, |replay, socket| replay.serve(socket, recorder.events(log, delivered_ns)));
+        self.violation.clone_from(&recorder.violation);
         while log.unpublished.front().is_some_and(|it| it + self.settings.market_data_latency_ns <= now_ns) {
             log.unpublished.pop_front();
         }
@@ -207,7 +212,7 @@ impl Host for BacktestHost {
     }
 
     fn violation(&self) -> Option<&str> {
-        None
+        self.violation.as_deref()
     }
 
     fn block_count(&self) -> usize {
@@ -217,6 +222,11 @@ impl Host for BacktestHost {
 
     fn block(&mut self, index: usize) -> &[u8] {
         self.node.log.get_mut().block(index)
+    }
+
+    fn recorded(&mut self) -> Option<&Replica> {
+        let delivered_ns = self.delivered_ns();
+        Some(self.recorder.get_mut().replica(self.node.log.get_mut(), delivered_ns))
     }
 
     fn orders(&self, session: u32) -> Option<SessionOrders> {

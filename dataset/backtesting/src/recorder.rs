@@ -1,4 +1,4 @@
-//! The recorder of a backtest. It replays the log only when the program asks for its orders or for missed events.
+//! The recorder of a backtest. It replays the log only when the program asks for orders, funds or missed events.
 
 use crate::log::Log;
 use crate::node::is_program_session;
@@ -7,6 +7,7 @@ use sequencer::log::block::SealedBlock;
 use sequencer::replica::Replica;
 use sequencer::replica::recipients::for_each_recipient;
 use simulator::actors::session_log::SessionLog;
+use simulator::checkers::funds::FundsChecker;
 use simulator::host::SessionOrders;
 use std::collections::BTreeMap;
 
@@ -17,6 +18,9 @@ pub struct LazyRecorder {
     traded_values: BTreeMap<u64, i128>,
     /// The program's events; `None` until it has missed some.
     events: Option<SessionLog>,
+    funds: FundsChecker,
+    /// The first violated invariant of the funds.
+    pub violation: Option<String>,
 }
 
 impl LazyRecorder {
@@ -29,6 +33,12 @@ impl LazyRecorder {
         let values = orders.iter().filter_map(|it| Some((it.order_id, *self.traded_values.get(&it.order_id)?)));
         let last_event = self.replica.sessions().get(session).map_or(0, |session| session.event_count);
         SessionOrders { traded_values: values.collect(), orders, last_event }
+    }
+
+    /// Returns the state at `time_ns`.
+    pub fn replica(&mut self, log: &mut Log, time_ns: i64) -> &Replica {
+        self.follow(log, time_ns);
+        &self.replica
     }
 
     /// Returns the program's events through `time_ns`.
@@ -48,6 +58,9 @@ impl LazyRecorder {
             }
             let applied = self.replica.apply_block(block, |frame, _, replica| {
                 replica.events().iter().for_each(|event| add_value(&mut self.traded_values, event));
+                if self.violation.is_none() {
+                    self.violation = self.funds.executed(frame, replica).err();
+                }
                 let Some(events) = &mut self.events else { return };
                 let mut concerns_program = false;
                 for_each_recipient(replica.events(), frame.command.sender(), |session, _, _| {

@@ -149,7 +149,7 @@ impl Application {
             return Ok(());
         }
         for _ in 0..=self.random.below(BURST_MAX) {
-            let body = self.workload.next(&mut self.random, context.now_ns);
+            let body = self.workload.next(&mut self.random, context);
             let Some(number) = link.push_body(slot, &body)? else { break };
             context.report.count(Count::Commands);
             self.checker.pending.insert(number);

@@ -417,7 +417,7 @@ impl SimulatedClient {
                 self.is_logging_off = self.has_pending() || !self.is_settled();
                 break;
             }
-            let body = self.workload.next(&mut self.random, context.now_ns);
+            let body = self.workload.next(&mut self.random, context);
             if self.send(&body, &mut context.checker).is_none() {
                 break;
             }

@@ -79,10 +79,7 @@ impl Controls {
                     message!(clear_schedule_codec::ClearScheduleEncoder, bytes, |clear| clear.instrument(instrument_id))
                 })
             }
-            5 => {
-                let trade_id = random.below(200);
-                body(|bytes| message!(bust_trade_codec::BustTradeEncoder, bytes, |bust| bust.trade_id(trade_id)))
-            }
+            5 => bust_trade(random.below(200)),
             6 => {
                 let (scope, id) = (scope(random), id(random));
                 self.killed = Some((scope, id));
@@ -146,7 +143,13 @@ fn maybe_between(random: &mut Random, low: i64, high: i64) -> Option<i64> {
     random.one_in(2).then(|| random.between(low, high))
 }
 
-fn set_phase(instrument: Option<u32>, phase: TradingPhase) -> Vec<u8> {
+/// Returns a `BustTrade`.
+pub fn bust_trade(trade_id: u64) -> Vec<u8> {
+    body(|bytes| message!(bust_trade_codec::BustTradeEncoder, bytes, |bust| bust.trade_id(trade_id)))
+}
+
+/// Returns a `SetPhase` for one instrument, or for all.
+pub fn set_phase(instrument: Option<u32>, phase: TradingPhase) -> Vec<u8> {
     body(|bytes| message!(set_phase_codec::SetPhaseEncoder, bytes, |set| set.instrument_opt(instrument).phase(phase)))
 }
 

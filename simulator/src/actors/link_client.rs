@@ -81,7 +81,7 @@ impl LinkClient {
         let mut client = Self::new(random, config);
         for _ in 0..if is_shared { 3 } else { 1 } {
             let mut random = Random::new(client.random.next_u64());
-            let workload = Workload::new(&mut random, role);
+            let workload = Workload::new(&mut random, user.roles, role);
             client.applications.push(Application::new(random, workload, may_miss_events, &mut client.link));
         }
         client

@@ -153,6 +153,7 @@ impl SimulatedMember {
         match (self.core.node_mut(), &self.leadership) {
             (Some(node), None) => {
                 scale_down(node, heartbeat_interval_ns, context.timing);
+                context.checker.audit_funds(node.sequencer.replica(), "the new leader");
                 self.leadership = Some(NodeChecker::new(node.sequencer.replica(), &context.checker));
                 let time_ns = self.core.consensus.time_ns(now);
                 context.checker.record(cluster.time.promoted(

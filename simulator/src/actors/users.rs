@@ -17,6 +17,11 @@ pub fn gateway() -> User {
     }
 }
 
+/// Returns the user of a funded run's third client. It sends the same transfers as the operator.
+pub fn treasurer() -> User {
+    User { name: *b"treasurer\0\0\0\0\0\0\0", roles: *user(2).roles.set_treasury(true) }
+}
+
 /// Returns the user of the client at this index. The first is the operator; each further one is a separate user.
 pub fn user(index: usize) -> User {
     let Some(letter) = (b'a'..=b'z').nth(index.wrapping_sub(1)) else { return User::default() };
@@ -27,7 +32,7 @@ pub fn user(index: usize) -> User {
 
 /// Looks up a user by name.
 pub fn find_user(name: UserName) -> Option<User> {
-    (0..=26).map(user).chain([intruder(), gateway()]).find(|user| user.name == name)
+    (0..=26).map(user).chain([intruder(), gateway(), treasurer()]).find(|user| user.name == name)
 }
 
 /// Assigns one account to the first trader and one self-trade group to the second, although all clients use both.

@@ -2,11 +2,14 @@
 //! control commands, and garbage.
 
 use crate::actors::controls::{self, Controls, INSTRUMENTS};
+use crate::actors::markets;
 use crate::actors::origins::Origins;
+use crate::context::Context;
 use crate::environment::random::Random;
 use engine::limits::COMMAND_BODY_BYTES_MAX;
 use engine::message;
 use engine::rows::{ALL_INSTRUMENTS, CommandRow, NO_PRICE, encode_command};
+use messages::roles::Roles;
 use messages::{define_instrument_codec, logoff_codec};
 use messages::{exec_inst::ExecInst, optional_side::OptionalSide, self_trade_prevention::SelfTradePrevention};
 use messages::{ord_type::OrdType, side::Side, time_in_force::TimeInForce};
@@ -36,6 +39,11 @@ pub struct Workload {
     /// True if the client waits for all responses before sending, like a strategy that reacts to each result.
     waits: bool,
     admin_role: AdminRole,
+    roles: Roles,
+    /// In a funded run, the current instrument id of each market.
+    funded_ids: Option<[u32; INSTRUMENTS as usize]>,
+    /// The unsent rest of [`markets::setup`].
+    setup: Vec<Vec<u8>>,
 }
 
 /// A client's use of administration commands.
@@ -62,11 +70,11 @@ impl AdminRole {
 
 impl Workload {
     /// Creates a workload with a random profile.
-    pub fn new(random: &mut Random, admin_role: AdminRole) -> Self {
+    pub fn new(random: &mut Random, roles: Roles, admin_role: AdminRole) -> Self {
         let accumulates = random.one_in(2);
         let waits = !accumulates && random.one_in(2);
-        let (recent_ids, controls, origins) = Default::default();
-        Self { last_id: 0, recent_ids, controls, origins, accumulates, waits, admin_role }
+        let (recent_ids, controls, origins, funded_ids, setup) = Default::default();
+        Self { last_id: 0, recent_ids, controls, origins, accumulates, waits, admin_role, roles, funded_ids, setup }
     }
 
     /// Returns true if the client sends larger bursts than others.
@@ -80,7 +88,11 @@ impl Workload {
     }
 
     /// Returns the body of the next command, sometimes with an origin.
-    pub fn next(&mut self, random: &mut Random, now_ns: i64) -> Vec<u8> {
+    pub fn next(&mut self, random: &mut Random, context: &mut Context) -> Vec<u8> {
+        if let Some(command) = self.funds_command(random, context) {
+            return command;
+        }
+        let now_ns = context.now_ns;
         match random.below(40) {
             0 => self.origins.set_numbers(random),
             1..=2 => {
@@ -94,6 +106,37 @@ impl Workload {
             }
             _ => self.body(random, now_ns),
         }
+    }
+
+    /// In a funded run, looks up the markets, and sometimes returns a transfer or a command that administers them.
+    fn funds_command(&mut self, random: &mut Random, context: &mut Context) -> Option<Vec<u8>> {
+        let (treasury, committed) = (context.treasury.as_mut()?, context.checker.follower());
+        let ids = std::array::from_fn(|index| markets::current_id(index as u32 + 1, committed.engine()));
+        let is_first = self.funded_ids.replace(ids).is_none();
+        if self.roles.get_administer() && self.setup.is_empty() && (is_first || random.one_in(30)) {
+            self.setup = markets::setup(random, committed.engine());
+        }
+        let lacks_funds = committed.engine().last_trade_id() == 0;
+        self.setup.pop().or_else(|| match random.below(200) {
+            0 => Some(treasury.next(random, committed)),
+            1 if self.admin_role != AdminRole::Inactive => Some(markets::admin_command(random, committed)),
+            2..20 if self.admin_role == AdminRole::Authorised => Some(markets::admin_command(random, committed)),
+            index if self.roles.get_treasury() && index >= if lacks_funds { 100 } else { 165 } => {
+                Some(treasury.next(random, committed))
+            }
+            _ => None,
+        })
+    }
+
+    /// Returns the instrument id of one of the first `count` markets.
+    fn instrument(&self, random: &mut Random, count: i64) -> u32 {
+        let market = random.between(1, count) as u32;
+        self.funded_ids.and_then(|ids| ids.get(market as usize - 1).copied()).unwrap_or(market)
+    }
+
+    fn account(&self, random: &mut Random) -> u32 {
+        let has_funds = self.funded_ids.is_some() && !random.one_in(20);
+        if has_funds { markets::funded_account(random) } else { random.below(ACCOUNTS) as u32 }
     }
 
     fn body(&mut self, random: &mut Random, now_ns: i64) -> Vec<u8> {
@@ -125,7 +168,8 @@ impl Workload {
     }
 
     fn price(&self, random: &mut Random, side: i64) -> i64 {
-        if !self.accumulates || random.one_in(10) {
+        // Passive orders would soon hold all of a wallet.
+        if !self.accumulates || self.funded_ids.is_some() || random.one_in(10) {
             return random.between(PRICE.0, PRICE.1);
         }
         let offset = random.between(PASSIVE_OFFSET.0, PASSIVE_OFFSET.1);
@@ -142,8 +186,8 @@ impl Workload {
             side: side as u8,
             ord_type: if is_market { 1 } else { 2 },
             time_in_force: random.pick(&[1, 1, 1, 0, 3, 4]).unwrap_or(1),
-            instrument: random.between(1, i64::from(INSTRUMENTS) + unknown) as u32,
-            account: random.below(ACCOUNTS) as u32,
+            instrument: self.instrument(random, i64::from(INSTRUMENTS) + unknown),
+            account: self.account(random),
             cl_ord_id,
             price: if is_market && !random.one_in(4) { NO_PRICE } else { self.price(random, side) },
             quantity: random.between(QUANTITY.0 - zero, QUANTITY.1),
@@ -154,8 +198,7 @@ impl Workload {
     /// Returns an order with random attributes. Most combinations are valid; the engine rejects the rest.
     fn extended_order(&mut self, random: &mut Random, now_ns: i64) -> Vec<u8> {
         let cl_ord_id = self.next_id(random);
-        let (instrument_id, account) =
-            (random.between(1, i64::from(INSTRUMENTS)) as u32, random.below(ACCOUNTS) as u32);
+        let (instrument_id, account) = (self.instrument(random, INSTRUMENTS.into()), self.account(random));
         let (side_code, quantity) = (random.between(1, 2), random.between(QUANTITY.0, QUANTITY.1));
         let kinds = [OrdType::Limit, OrdType::Limit, OrdType::Stop, OrdType::StopLimit];
         let ord_type = random.pick(&kinds).unwrap_or(OrdType::Limit);
@@ -225,10 +268,7 @@ fn body(row: &CommandRow) -> Vec<u8> {
 pub fn define_instrument(id: u32) -> Vec<u8> {
     const ONE: [u8; 9] = [1, 0, 0, 0, 0, 0, 0, 0, 0]; // the decimal 1: mantissa and exponent
     let header = message::header(define_instrument_codec::SBE_BLOCK_LENGTH, define_instrument_codec::SBE_TEMPLATE_ID);
-    let mut symbol = [0; 16];
-    symbol[..4].copy_from_slice(b"SIM\0");
-    symbol[3] = b'0' + id as u8;
-    [header.as_slice(), &id.to_le_bytes(), &symbol, &ONE, &ONE].concat()
+    [header.as_slice(), &id.to_le_bytes(), &markets::symbol(id), &ONE, &ONE].concat()
 }
 
 /// Returns random bytes, half of the time after a plausible header.

@@ -4,6 +4,7 @@
 use crate::actors::session_log::SessionLog;
 use crate::checkers::cancel_on_disconnect::CancelOnDisconnectChecker;
 use crate::checkers::delivery::{open_session_name, open_session_user};
+use crate::checkers::funds::{FundsChecker, TRANSFER_TEMPLATES};
 use crate::checkers::idempotency::IdempotencyChecker;
 use crate::checkers::issued_ids::IssuedIds;
 use crate::checkers::users::UserChecker;
@@ -12,8 +13,8 @@ use engine::event::{Event, RejectReason};
 use messages::durability::Durability;
 use messages::outcome_kind::OutcomeKind;
 use messages::{
-    ReadBuf, define_instrument_codec, drop_copy_codec, event_codec, open_session_codec, outcome_codec, publish_codec,
-    set_halt_codec, set_user_status_codec,
+    ReadBuf, amend_instrument_codec, define_asset_codec, define_instrument_codec, drop_copy_codec, event_codec,
+    open_session_codec, outcome_codec, publish_codec, set_fees_codec, set_halt_codec, set_user_status_codec,
 };
 use sequencer::log::block::{HeaderHash, SealedBlock};
 use sequencer::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader, SequencedFrame};
@@ -48,6 +49,7 @@ pub struct Checker {
     cancel_on_disconnect: CancelOnDisconnectChecker,
     user_checker: UserChecker,
     idempotency: IdempotencyChecker,
+    funds: FundsChecker,
     issued_ids: IssuedIds,
     /// Seq of each command that was a duplicate under an idempotency key.
     repeats: BTreeMap<CommandId, u64>,
@@ -80,6 +82,7 @@ impl Checker {
             cancel_on_disconnect: CancelOnDisconnectChecker::default(),
             user_checker: UserChecker::default(),
             idempotency: IdempotencyChecker::default(),
+            funds: FundsChecker::default(),
             issued_ids: IssuedIds::default(),
             repeats: BTreeMap::new(),
             session_log: SessionLog::default(),
@@ -138,6 +141,11 @@ impl Checker {
     /// Returns the replica of the committed log.
     pub fn follower(&self) -> &Replica {
         &self.follower
+    }
+
+    /// Returns the highest seq that a node has executed for its clients, unless a crash has lost it.
+    pub fn executed_seq(&self) -> u64 {
+        self.executed
     }
 
     /// Returns the simulated recorder.
@@ -212,6 +220,15 @@ impl Checker {
         }
     }
 
+    /// Checks the funds of a replica, if it is at the end of the committed log.
+    pub fn audit_funds(&mut self, replica: &Replica, name: &str) {
+        if replica.position() == self.follower.position()
+            && let Err(description) = self.funds.audit(replica.engine())
+        {
+            self.report_violation(|| format!("in {name}, {description}"));
+        }
+    }
+
     /// Compares a node's state hash with the follower's at `seq`, now or once `seq` is committed.
     pub fn check_state_hash(&mut self, seq: u64, state_hash: u64) {
         match self.result(seq) {
@@ -245,6 +262,8 @@ impl Checker {
                 }
             }
         }
+        report.add(Count::FundsAudits, std::mem::take(&mut self.funds.audits));
+        report.add(Count::Deficits, std::mem::take(&mut self.funds.deficits));
         report.mix_into_trace(self.follower.state_hash());
     }
 
@@ -277,6 +296,9 @@ impl Checker {
             self.report_violation(|| description);
         }
         if let Err(description) = self.issued_ids.executed(applied, self.follower.events()) {
+            self.report_violation(|| description);
+        }
+        if let Err(description) = self.funds.executed(frame, &self.follower) {
             self.report_violation(|| description);
         }
         self.session_log.record(frame, &self.follower);
@@ -324,17 +346,19 @@ impl Checker {
         all.any(|(id, other)| id != session && other.owner == owner && other.name.as_deref() == Some(name))
     }
 
-    /// Checks that administration and publishing need their roles, and that nothing else is denied. The delivery
-    /// checker covers drop copies.
+    /// Checks that administration, transfers and publishing need their roles, and that nothing else is denied. The
+    /// delivery checker covers drop copies.
     fn check_roles(&mut self, frame: &SequencedFrame) {
         let (session, template) = (frame.command.session, frame.command.template());
         let Some((_, user)) = self.users.get(&session) else { return };
         let events = self.follower.events();
         let denied = events.iter().any(is_denial);
         let admin_templates = define_instrument_codec::SBE_TEMPLATE_ID..=set_halt_codec::SBE_TEMPLATE_ID;
-        let is_admin_command =
-            admin_templates.contains(&template) || template == set_user_status_codec::SBE_TEMPLATE_ID;
+        let is_admin_command = admin_templates.contains(&template)
+            || [set_user_status_codec::SBE_TEMPLATE_ID, amend_instrument_codec::SBE_TEMPLATE_ID].contains(&template)
+            || (define_asset_codec::SBE_TEMPLATE_ID..=set_fees_codec::SBE_TEMPLATE_ID).contains(&template);
         let lacks_role = is_admin_command && !user.roles.get_administer()
+            || TRANSFER_TEMPLATES.contains(&template) && !user.roles.get_treasury()
             || template == publish_codec::SBE_TEMPLATE_ID && !user.roles.get_publish();
         let is_executed = frame.command.number != 0 && !matches!(events, [Event::Rejected(_)]);
         self.require(!(lacks_role && is_executed), || {
@@ -366,6 +390,7 @@ impl Checker {
     pub fn recovered(&mut self, replica: &Replica) {
         let (position, expected) = (replica.position(), self.follower.position());
         self.require(position == expected, || format!("recovered at {position:?}, committed is {expected:?}"));
+        self.audit_funds(replica, "the recovered node");
         self.compare_hashes(expected.seq, replica.state_hash(), self.follower.state_hash());
         if self.durability == Durability::Relaxed {
             self.acked.retain(|_, seq| *seq <= expected.seq);

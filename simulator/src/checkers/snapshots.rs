@@ -7,8 +7,9 @@ const SNAPSHOT_INTERVAL_BLOCKS: usize = 7;
 
 const CLUSTER: [u8; 16] = *b"of the simulator";
 
-/// Replays `log` twice, saving and reloading one replica every few blocks, and compares hashes and snapshots.
-pub fn check(log: &[Vec<u8>]) -> Result<(), String> {
+/// Replays `log` twice, saving and reloading one replica every few blocks, and compares hashes and snapshots. Returns
+/// the reloaded replica.
+pub fn check(log: &[Vec<u8>]) -> Result<Replica, String> {
     let (mut replayed, mut loaded) = (Replica::default(), Replica::default());
     for (index, block) in log.iter().enumerate() {
         for replica in [&mut replayed, &mut loaded] {
@@ -26,5 +27,5 @@ pub fn check(log: &[Vec<u8>]) -> Result<(), String> {
             loaded = Replica::load(&bytes, &CLUSTER).map_err(|error| format!("{error}, after block {}", index + 1))?;
         }
     }
-    Ok(())
+    Ok(loaded)
 }

@@ -28,6 +28,7 @@ use client::link::Slot;
 use production::Production;
 use sequencer::client::missed::LastEvent;
 use sequencer::limits::TIME_JUMP_NS_MAX;
+use sequencer::replica::Replica;
 use std::collections::BTreeSet;
 
 /// A node's default: sessions are kept for seven days.
@@ -85,7 +86,8 @@ pub struct ControlledWorld {
 impl ControlledWorld {
     /// Creates a world that injects only the faults in `selection`, if there is one.
     pub fn new(config: WorldConfig, selection: Option<BTreeSet<u64>>) -> Self {
-        let config = WorldConfig { session_expiry_ns: SESSION_EXPIRY_NS, real_clients: false, ..config };
+        let config =
+            WorldConfig { session_expiry_ns: SESSION_EXPIRY_NS, real_clients: false, is_funded: false, ..config };
         let profile =
             || Profile::controlled(config.seed, config.nodes, config.clients + PLANNED_CLIENTS, TICK_INTERVAL_NS);
         let world = match config.timing {
@@ -439,6 +441,14 @@ impl Host for ControlledWorld {
 
     fn block(&mut self, index: usize) -> &[u8] {
         &self.blocks()[index]
+    }
+
+    fn acknowledged_seq(&self) -> u64 {
+        self.world.context.checker.executed_seq()
+    }
+
+    fn recorded(&mut self) -> Option<&Replica> {
+        self.recorder().and(Some(self.world.committed()))
     }
 
     fn orders(&self, session: u32) -> Option<SessionOrders> {

@@ -63,6 +63,7 @@ impl World {
             }
         }
         if let Some(node) = self.servers.node() {
+            self.context.checker.audit_funds(node.sequencer.replica(), "the live node");
             let hashes = |replica: &Replica| (replica.state_hash(), replica.engine().outcome_hash());
             let (live, replayed) = (hashes(node.sequencer.replica()), hashes(&replica));
             if live != replayed {
@@ -71,8 +72,10 @@ impl World {
                     .report_violation(|| format!("the live node's hashes are {live:x?}, a replay's {replayed:x?}"));
             }
         }
-        if let Err(violation) = snapshots::check(self.servers.log()) {
-            self.context.checker.report_violation(|| format!("a replica loaded from a snapshot: {violation}"));
+        let (checker, name) = (&mut self.context.checker, "a replica loaded from a snapshot");
+        match snapshots::check(self.servers.log()) {
+            Ok(loaded) => checker.audit_funds(&loaded, name),
+            Err(violation) => checker.report_violation(|| format!("{name}: {violation}")),
         }
         self.links.iter().for_each(|client| client.check_end(&mut self.context.checker));
         for client in &self.clients {

@@ -40,7 +40,7 @@ impl Scenario {
 
     /// Creates a cluster whose members have never run.
     pub fn unstarted(nodes: usize, seed: u64, adjust: impl FnOnce(&mut Profile)) -> Self {
-        let config = WorldConfig { faults: Faults(0), ..WorldConfig::standard(nodes, seed) };
+        let config = WorldConfig { faults: Faults(0), is_funded: false, ..WorldConfig::standard(nodes, seed) };
         let mut profile = Profile::new(seed, nodes, config.clients, config.faults);
         (profile.election_timeout_ns, profile.tick_interval_ns, profile.commands_one_in) = (8_000_000, 10_000_000, 16);
         (profile.wal_bytes, profile.block_bytes, profile.retained_bytes) = (65 * 4096, 4_000, 1 << 20);

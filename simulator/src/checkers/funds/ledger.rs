@@ -1,0 +1,101 @@
+//! The totals that transfers, fills and busts imply, and the invariants of an engine's wallets.
+
+use engine::Engine;
+use engine::command::WalletId;
+use engine::funds::EXTERNAL_OWNER;
+use std::collections::BTreeMap;
+use std::fmt;
+
+/// The name of an asset, an owner or a source.
+pub type Name = [u8; 16];
+
+/// Returns a name without its padding.
+pub fn text(name: &Name) -> String {
+    String::from_utf8_lossy(name).trim_end_matches('\0').into()
+}
+
+/// Identifies a wallet. The names are integers, which compare faster.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Key {
+    asset: u128,
+    owner: u128,
+    account: u32,
+}
+
+impl From<WalletId> for Key {
+    fn from(WalletId { owner, account, asset }: WalletId) -> Self {
+        Self { asset: u128::from_le_bytes(asset), owner: u128::from_le_bytes(owner), account }
+    }
+}
+
+impl fmt::Display for Key {
+    fn fmt(&self, formatter: &mut fmt::Formatter) -> fmt::Result {
+        let [asset, owner] = [self.asset, self.owner].map(|name| text(&name.to_le_bytes()));
+        write!(formatter, "the {asset} wallet of {owner:?} in account {}", self.account)
+    }
+}
+
+#[derive(Default)]
+struct Entry {
+    total: i128,
+    /// The excess of the holds over the total at the last audit. Only a bust may increase it.
+    deficit: i128,
+    /// Debited by busts since then.
+    busted: i128,
+    /// During an audit: the recount of the holds, and the engine's total and held amount.
+    recount: i128,
+    actual: (i128, i128),
+}
+
+/// The expected state of every wallet, in units.
+#[derive(Default)]
+pub struct Ledger(BTreeMap<Key, Entry>);
+
+impl Ledger {
+    pub fn wallet_count(&self) -> u64 {
+        self.0.len() as u64
+    }
+
+    pub fn post(&mut self, wallet: WalletId, units: i128) {
+        self.0.entry(wallet.into()).or_default().total += units;
+    }
+
+    /// Undoes a posting of a busted trade.
+    pub fn reverse(&mut self, wallet: WalletId, units: i128) {
+        let entry = self.0.entry(wallet.into()).or_default();
+        entry.total -= units;
+        entry.busted += units.max(0);
+    }
+
+    /// Checks the engine's wallets, given every hold. Returns the number of wallets that are newly in deficit.
+    pub fn audit(&mut self, engine: &Engine, holds: &[(WalletId, i128)]) -> Result<u64, String> {
+        holds.iter().for_each(|&(wallet, units)| self.0.entry(wallet.into()).or_default().recount += units);
+        let mut sums = BTreeMap::<u128, i128>::new();
+        for balance in engine.wallets() {
+            let id = Key::from(balance.wallet);
+            self.0.entry(id).or_default().actual = (balance.total.units, balance.held.units);
+            *sums.entry(id.asset).or_default() += balance.total.units;
+        }
+        if let Some((asset, sum)) = sums.into_iter().find(|(_, sum)| *sum != 0) {
+            return Err(format!("the wallets of {} sum to {sum} units", text(&asset.to_le_bytes())));
+        }
+        let mut new_deficits = 0;
+        for (id, entry) in &mut self.0 {
+            let Entry { total: expected, recount, actual: (total, held), .. } = *entry;
+            if total != expected {
+                return Err(format!("{id} has {total} units, but its transfers, fills and fees give {expected}"));
+            }
+            if held != recount {
+                return Err(format!("{id} holds {held} units, but its orders and withdrawals need {recount}"));
+            }
+            let deficit = if id.owner.to_le_bytes() == EXTERNAL_OWNER { 0 } else { (held - total).max(0) };
+            let explained = entry.deficit + entry.busted;
+            if deficit > explained {
+                return Err(format!("{id} is overdrawn by {deficit} units, of which busts explain {explained}"));
+            }
+            new_deficits += u64::from(deficit > 0 && entry.deficit == 0);
+            *entry = Entry { total, deficit, ..Entry::default() };
+        }
+        Ok(new_deficits)
+    }
+}
