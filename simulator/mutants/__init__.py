@@ -1,6 +1,6 @@
 """Mutants: bugs of a line or two injected into the sequencer, each of which the simulator must detect.
 
-The cluster's mutants are in the module `consensus`.
+The cluster's mutants are in the module `consensus`, and those of balances and fees in `funds`.
 """
 
 from dataclasses import dataclass

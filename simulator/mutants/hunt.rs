@@ -8,7 +8,7 @@ fn main() {
     let arguments: Vec<u64> = std::env::args().skip(1).map(|word| word.parse().expect("a number")).collect();
     let [number, seeds, steps, nodes] = arguments[..] else { panic!("hunt NUMBER SEEDS STEPS NODES") };
     std::panic::set_hook(Box::new(|_| {}));
-    for plant in [sequencer::plant, journal::plant, cluster::plant] {
+    for plant in [engine::plant, sequencer::plant, journal::plant, cluster::plant] {
         plant(number as u32);
     }
     for seed in 0..seeds {

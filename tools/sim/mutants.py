@@ -14,13 +14,16 @@ from typing import Any
 from seriatim.errors import ConfigError
 from seriatim.simulator.mutants import MUTANTS, Mutant
 from seriatim.simulator.mutants.consensus import CONSENSUS_MUTANTS
+from seriatim.simulator.mutants.funds import FUNDS_MUTANTS, RESTORE_MUTANTS
 from seriatim.simulator.simulation import CLUSTER_STEPS, STEPS
 from seriatim.tools.output import progress
 
 ROOT = Path(__file__).resolve().parents[2]
-MUTATED_CRATES = ("sequencer", "journal", "cluster")
-CRATES = ("schemas/rust", "engine", *MUTATED_CRATES, "client", "simulator")
-ALL_MUTANTS = MUTANTS + CONSENSUS_MUTANTS
+MUTATED_CRATES = ("engine", "sequencer", "journal", "cluster")
+CRATES = ("schemas/rust", *MUTATED_CRATES, "client", "simulator")
+NODE_MUTANTS = MUTANTS + FUNDS_MUTANTS
+CLUSTER_MUTANTS = CONSENSUS_MUTANTS + RESTORE_MUTANTS
+ALL_MUTANTS = NODE_MUTANTS + CLUSTER_MUTANTS
 MEMBERS = re.compile(r"^members = \[.*?\]", re.MULTILINE | re.DOTALL)
 SWITCH = """
 static PLANTED: std::sync::atomic::AtomicU32 = std::sync::atomic::AtomicU32::new(0);
@@ -46,7 +49,7 @@ def run_mutants(seeds: int, steps: int | None = None, nodes: int | None = None) 
         raise ConfigError("--mutants needs a checkout of the sources and cargo")
     program = build()
     results = []
-    sizes = [1] * len(MUTANTS) + [max(nodes or 0, 3)] * len(CONSENSUS_MUTANTS)
+    sizes = [1] * len(NODE_MUTANTS) + [max(nodes or 0, 3)] * len(CLUSTER_MUTANTS)
     selected = [(number, size) for number, size in enumerate(sizes, 1) if nodes in (None, size)]
     with progress("running mutants", len(selected)) as advance_to:
         for number, size in selected:
