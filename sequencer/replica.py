@@ -61,6 +61,11 @@ def native_name(user: str) -> bytes:
     return user.encode("ascii").ljust(USER_NAME_BYTES, b"\0")
 
 
+def read_owners(owners: dict[bytes, tuple[bytes, bytes]]) -> dict[str, tuple[str, str]]:
+    """Decode the native result of `Replica.owners`."""
+    return {_text(owner): (_text(user), _text(label)) for owner, (user, label) in owners.items()}
+
+
 def _text(padded: bytes) -> str:
     return padded.rstrip(b"\0").decode()
 
@@ -150,7 +155,7 @@ class Replica(Closeable):
 
     def owners(self) -> dict[str, tuple[str, str]]:
         """The user and label of each owner of a session. A user's label is empty."""
-        return {_text(owner): (_text(user), _text(label)) for owner, (user, label) in self._native.owners().items()}
+        return read_owners(self._native.owners())
 
     def is_disabled(self, user: str) -> bool:
         """True if the user is disabled, or was removed from the list of users."""

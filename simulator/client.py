@@ -2,6 +2,7 @@
 
 import weakref
 from collections.abc import Callable
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any, cast, overload
 
 import numpy as np
@@ -12,9 +13,11 @@ from seriatim.client._messages import Payload, SequencedMessage
 from seriatim.client._native_link import NativeLink
 from seriatim.client._session import LastEvent, SessionOrders
 from seriatim.config import ClientConfig, check_time
-from seriatim.engine import LIVE_ORDER, EventArray
+from seriatim.engine import LIVE_ORDER, EventArray, Funds
+from seriatim.engine.funds import read_funds
 from seriatim.errors import Disconnected, LogonRefused, NoAnswer, NoRecorder
 from seriatim.schemas import RefusalReason
+from seriatim.sequencer.replica import read_owners
 
 if TYPE_CHECKING:
     from seriatim.simulator.venue import SimulatedVenue
@@ -122,6 +125,27 @@ class SimulatedClient(Client):
         native, session, (known, _) = self.venue.native, self.session, self._session.last_known_event
         self.venue.run_until(lambda: orders_of(native, session).last_event[0] >= known, "the orders were not available")
         return orders_of(native, session)
+
+    def _funds(self, *, all_owners: bool) -> Funds:
+        query = funds_query(self.venue.native, self.session, all_owners and not self._claim.tenant)
+        while (funds := query()) is None:
+            self.venue.run_until(query, "the funds were not available")
+        return funds
+
+
+def funds_query(host: core.Host, session: int, all_owners: bool) -> Callable[[], Funds | None]:
+    """Return a query that gives None until the commands acknowledged so far are committed. It raises NoRecorder."""
+    if not session:
+        raise Disconnected("this client has no session yet; call connect() first")
+    seq = host.acknowledged_seq()
+
+    def query() -> Funds | None:
+        if not host.has_recorder():
+            raise NoRecorder(RECORDER_STOPPED)
+        found = host.funds(session, all_owners, seq)
+        return found and replace(read_funds(found[0]), tenants=read_owners(found[1]))
+
+    return query
 
 
 def orders_of(host: core.Host, session: int) -> SessionOrders:

@@ -13,12 +13,13 @@ from seriatim._core import simulator as core
 from seriatim.client._messages import SequencedMessage
 from seriatim.client._session import BaseClient, SessionOrders
 from seriatim.config import ClientConfig, check_settings
+from seriatim.engine import Funds
 from seriatim.errors import Disconnected, NoRecorder
 from seriatim.marketdata import Books
 from seriatim.recorder.follow.subscription import Subscription
 from seriatim.simulator._log import SimulatedLog
 from seriatim.simulator._subscription import SimulatedBus
-from seriatim.simulator.client import RECORDER_STOPPED, orders_of
+from seriatim.simulator.client import RECORDER_STOPPED, funds_query, orders_of
 from seriatim.simulator.loop.following import HostSource, InlineWorker
 from seriatim.simulator.loop.market import Line, Publisher
 from seriatim.simulator.loop.scheduler import Scheduler
@@ -100,6 +101,22 @@ class VirtualVenue:
         while True:
             self._scheduler.block(QUERY_S)
             if (found := orders_of(self._host, session)).last_event.number >= known_event:
+                return found
+
+    async def funds(self, session: int, all_owners: bool) -> Funds:
+        """Like `query_funds`."""
+        query = funds_query(self._host, session, all_owners)
+        while True:
+            await asyncio.sleep(QUERY_S)
+            if (found := query()) is not None:
+                return found
+
+    def blocking_funds(self, session: int, all_owners: bool) -> Funds:
+        """Like `funds`, but no other task runs meanwhile."""
+        query = funds_query(self._host, session, all_owners)
+        while True:
+            self._scheduler.block(QUERY_S)
+            if (found := query()) is not None:
                 return found
 
     async def reply(self, client: BaseClient, seq: int) -> SequencedMessage:

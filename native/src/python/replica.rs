@@ -161,15 +161,8 @@ impl ReplicaHandle {
         })
     }
 
-    fn owners(&self, py: Python<'_>) -> PyResult<BTreeMap<UserName, (UserName, SessionName)>> {
-        self.read(py, |replica| {
-            let mut owners = BTreeMap::new();
-            for (_, session) in replica.sessions().iter() {
-                owners.insert(session.owner, (session.owner, [0; _]));
-                owners.extend(session.tenant.as_ref().map(|tenant| (tenant.name, (session.owner, tenant.label))));
-            }
-            owners
-        })
+    fn owners(&self, py: Python<'_>) -> PyResult<Owners> {
+        self.read(py, owners)
     }
 
     fn is_disabled(&self, py: Python<'_>, user: UserName) -> PyResult<bool> {
@@ -225,4 +218,16 @@ impl ReplicaHandle {
 pub mod replica {
     #[pymodule_export]
     use super::{ReplicaHandle, State};
+}
+
+/// The user and label of each owner of a session.
+pub type Owners = BTreeMap<UserName, (UserName, SessionName)>;
+
+pub fn owners(replica: &Replica) -> Owners {
+    let mut owners = BTreeMap::new();
+    for (_, session) in replica.sessions().iter() {
+        owners.insert(session.owner, (session.owner, [0; _]));
+        owners.extend(session.tenant.as_ref().map(|tenant| (tenant.name, (session.owner, tenant.label))));
+    }
+    owners
 }

@@ -46,6 +46,12 @@ class Host:
     def blocks(self, skipped: int, count_max: int | None = None) -> list[bytes]:
         """The committed blocks after the first `skipped`."""
     def has_recorder(self) -> bool: ...
+    def acknowledged_seq(self) -> int:
+        """The seq that a recorder must reach to have every command that was acknowledged."""
+
+    def funds(self, session: int, all_owners: bool, seq: int) -> tuple[bytes, dict[bytes, tuple[bytes, bytes]]] | None:
+        """The funds that a session may see, and their owners. None until a recorder has reached `seq`."""
+
     def orders(self, session: int) -> tuple[bytearray, int] | None:
         """A session's LIVE_ORDER rows in the committed log, and its last event there. None without a recorder."""
 

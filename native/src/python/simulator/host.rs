@@ -7,6 +7,7 @@ use crate::python::call::{catch_panic, lock};
 use crate::python::callback::call_in_module;
 use crate::python::client::{self as real, nanoseconds};
 use crate::python::error::native_error;
+use crate::python::replica::{Owners, owners};
 use client::error::Error;
 use pyo3::prelude::*;
 use pyo3::types::{PyByteArray, PyBytes};
@@ -120,6 +121,24 @@ impl Host {
 
     fn has_recorder(&self) -> PyResult<bool> {
         self.with(|it| it.host.orders(0).is_some())
+    }
+
+    fn acknowledged_seq(&self) -> PyResult<u64> {
+        self.with(|it| it.host.acknowledged_seq())
+    }
+
+    fn funds(&self, session: u32, all_owners: bool, seq: u64) -> PyResult<Option<(Vec<u8>, Owners)>> {
+        self.with(|Running { host, .. }| {
+            let seq = seq.min(host.acknowledged_seq());
+            let replica = host.recorded().filter(|replica| replica.position().seq >= seq)?;
+            let (engine, mut funds) = (replica.engine(), Vec::new());
+            let roles = replica.sessions().get(session).map(|session| session.roles).unwrap_or_default();
+            let sees_all = all_owners && (roles.get_treasury() || roles.get_administer() || roles.get_observe());
+            if engine.has_funds() {
+                engine.write_funds((!sees_all).then(|| engine.owner_of(session)).as_ref(), &mut funds);
+            }
+            Some((funds, if engine.has_funds() && sees_all { owners(replica) } else { Owners::new() }))
+        })
     }
 
     fn orders<'py>(&self, py: Python<'py>, session: u32) -> PyResult<Option<(Bound<'py, PyByteArray>, u64)>> {
