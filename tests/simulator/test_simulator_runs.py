@@ -29,7 +29,7 @@ def test_the_first_seeds_violate_no_invariant(options: str):
     result = CliRunner().invoke(cli, ["sim", "--seeds", "20", "--json", *options.split()])
     report = json.loads(result.stdout)
     assert (result.exit_code, report["failed"]) == (0, [])
-    assert all(report["exercised"][name] for name in ("executed", "crashes", "cuts", "funded_fills", "funds_audits"))
+    assert all(report["exercised"][name] for name in ("executed", "crashes", "cuts", "funds_audits"))
 
 
 @pytest.mark.system

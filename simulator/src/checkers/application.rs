@@ -34,7 +34,8 @@ impl ApplicationChecker {
             let is_next = std::mem::replace(&mut self.has_all_copies, true);
             return self.copies.push(((row.seq, row.index, row.session), is_next));
         }
-        self.has_all_copies &= missed(row).is_none() && row.template != drop_copy_codec::SBE_TEMPLATE_ID;
+        let changes_copies = row.template == drop_copy_codec::SBE_TEMPLATE_ID && !row.fees().is_funded();
+        self.has_all_copies &= missed(row).is_none() && !changes_copies;
         match (missed(row), u16::from(row.kind)) {
             (Some((MissedReason::TakenBack, count)), _) => self.events.truncate(self.events.len() - count as usize),
             (Some((_, count)), _) => self.events.resize(self.events.len() + count as usize, None),
