@@ -36,7 +36,7 @@ FUNDS_MUTANTS = (
         "pay a withdrawal without its counter-entry",
         "rules/transfers.rs",
         "if is_paid {",
-        "if is_paid && PLANTED { self.wallets.add_total(from, -amount.units); } else if is_paid {",
+        "if is_paid && PLANTED { self.wallets.add_totals([(from, -amount.units)]); } else if is_paid {",
     ),
     _mutant(
         "trigger a stop-market buy without a funds check",
@@ -52,7 +52,7 @@ FUNDS_MUTANTS = (
     ),
     _mutant(
         "pay a rebate above the taker's fee",
-        "venue/funds/settlement.rs",
+        "venue/funds/rates.rs",
         ".max(-taker)",
         ".max(if PLANTED { i32::MIN } else { -taker })",
     ),
