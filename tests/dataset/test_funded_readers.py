@@ -65,7 +65,7 @@ def run(command: str, journal: Journal, *options: object) -> str:
     return output_of("journal", command, journal.source.folder, *options)
 
 
-def test_commands_dumps_and_an_orders_life_show_amounts_and_fees(journal: Journal):
+def test_commands_dumps_moments_and_an_orders_life_show_amounts_and_fees(journal: Journal):
     commands = {(row["command"], row.get("symbol")) for row in rows_of(journal.commands)}
     assert commands >= {("define_funded_instrument", "BTC/JPY"), ("set_fees", "BTC/JPY"), ("settle_withdrawal", None)}
     assert ("unknown", None) not in commands
@@ -73,10 +73,12 @@ def test_commands_dumps_and_an_orders_life_show_amounts_and_fees(journal: Journa
     text = run("dump", journal, "--events", "--count", 100)
     assert "amount=150000 " in text
     assert "fee=200 contra_fee=-100" in text
+    assert ETHER in output_of("admin", "show", journal.source.folder, "--at", SEQ["ether"], "--json")
     assert "fee -100 JPY" in run("order", journal, 1, "--by", "order-id")
     assert "insufficient_funds" in run("order", journal, 2, "--by", "order-id")
 
 
+@pytest.mark.system
 def test_a_funded_journal_is_reported_sealed_and_verified(journal: Journal, tmp_path: Path):
     assert [json.loads(line)["volume"] for line in run("report", journal, "--json").splitlines()] == ["0", "0.01", "0"]
     output_of("keygen", "--seal", key := tmp_path / "key")

@@ -42,6 +42,7 @@ from tests.dataset.imported import AAPL, import_file, needs_data
 from tests.dataset.test_tables import assert_matches_the_reference, rows_of
 from tests.dataset.written_venue import OPERATOR, WrittenVenue
 from tests.recorder.recorder_help import remove_segments
+from tests.tools.journal.test_dump import dump, events_by_seq, lines_by_python
 
 
 @pytest.fixture(scope="module")
@@ -64,7 +65,12 @@ def test_ample_funds_change_no_event_and_the_postings_sum_to_the_balances(folder
     kinds = {(row["symbol"], row["quantity"] < 0, "aggressor" in row) for row in rows_of(journal.trades)}
     assert len(kinds) == 9, "each market has continuous trades, auction trades and busts"
     assert not any(rows_of(plain.trades.select("buy_fee", "sell_fee", "fee_asset")))
+
+
+@pytest.mark.system
+def test_the_tables_match_the_reference_engine_and_the_dump_matches_the_python_events(folder: Path):
     assert_matches_the_reference(folder)
+    assert dump(folder, "--events", "--json") == lines_by_python(folder, events_by_seq(folder, b""))
 
 
 @pytest.mark.system
@@ -164,6 +170,7 @@ def test_every_used_number_has_one_row_and_a_tenant_has_its_label_before_its_log
     assert journal.at(1).balances() == []
 
 
+@pytest.mark.system
 def test_amounts_are_exact_in_every_output(folder: Path, tmp_path: Path):
     expected, sql = final_balances(open_journal(folder)), ("journal", "sql", folder, SUMS)
     assert totals_of(map(json.loads, output_of(*sql, "--json").splitlines())) == expected
