@@ -18,6 +18,7 @@ key is `KEY`.
 - `settings`: version 8, a backup of a cluster whose users have changed; with a snapshot and its settings directory.
 - `messages`: version 7, then 8. Messages, with keys, replies, a probe and rejects, among orders; reported trades,
   with a snapshot.
+- `funds`: version 8, see `funds.py`; with a snapshot of balances and transfers.
 """
 
 import io
@@ -69,7 +70,7 @@ from seriatim.venue.supervisor.node import SupervisedNode
 from tests.cluster.cluster_help import new_cluster
 from tests.cluster.cluster_help import trade as trade_at_cluster
 from tests.command_line import output_of
-from tests.golden import addressed, day, halts, numbered, owned
+from tests.golden import addressed, day, funds, halts, numbered, owned
 from tests.waiting import TIMEOUT_S
 
 HERE = Path(__file__).parent
@@ -424,6 +425,25 @@ def write_messages(venue: SupervisedNode) -> int:
     return snapshot_seq
 
 
+def write_funds(venue: SupervisedNode) -> int:
+    """Return the seq of the snapshot to keep."""
+    venue.stop()
+    restart_with_newest_logic(venue)
+    with Client(config(venue)) as operator:
+        with Client(config(venue), name="anna") as ann:
+            funds.open_markets(operator, ann)
+        ann, bob = (Client(config(venue), name=name, tenant=name) for name in ("anna", "bert"))
+        with ann, bob:
+            snapshot_seq = funds.trade(operator, ann, bob)
+            venue.kill()
+            venue.start()
+            funds.after_a_restart(operator)
+            trade(bob, seed=26, count=100)
+            day.random_steps({7: ann, 8: bob, 9: operator}, seed=9, count=300, admin_ratio=30)
+    venue.stop()
+    return snapshot_seq
+
+
 WRITERS = {
     "fsync": (write_fsync, "fsync", 1),
     "relaxed": (write_relaxed, "relaxed", 2),
@@ -438,6 +458,7 @@ WRITERS = {
     "addressed": (write_addressed, "fsync", 6),
     "settings": (write_settings, "fsync", 8),
     "messages": (write_messages, "fsync", 7),
+    "funds": (write_funds, "fsync", 8),
 }
 """By name: the function that writes the journal, its durability, and its initial logic version."""
 

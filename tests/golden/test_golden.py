@@ -3,6 +3,7 @@
 import lzma
 import tarfile
 import time
+from decimal import Decimal
 from itertools import islice
 from pathlib import Path
 
@@ -16,7 +17,20 @@ from seriatim.cluster.settings.sealing import Cipher, SealedSettings
 from seriatim.cluster.settings.store import SettingsStore
 from seriatim.cluster.settings.users.entries import with_users
 from seriatim.config import NodeConfig
-from seriatim.engine import EventKind, NewOrder, PhaseChanged, Rejected, RejectReason, Side, TradingPhase
+from seriatim.engine import (
+    Administered,
+    Balance,
+    Cancelled,
+    CancelReason,
+    EventKind,
+    NewOrder,
+    PhaseChanged,
+    Rejected,
+    RejectReason,
+    Side,
+    TradingPhase,
+)
+from seriatim.engine.funds import funds_of
 from seriatim.engine.reference import ReferenceEngine
 from seriatim.engine.settings import settings_of
 from seriatim.errors import OverrideRefused
@@ -49,6 +63,7 @@ SCHEMA_VERSIONS = {
     "schema7": 7,
     "settings": 7,
     "messages": 7,
+    "funds": 7,
 }
 """Schema version with which each journal was written, if not 0."""
 BYTES_MAX = 1 << 20
@@ -93,7 +108,7 @@ def test_a_replay_reproduces_the_recorded_results(name: str, journal: Path):
 
 def test_only_journals_of_format_2_or_later_hold_packed_blocks(name: str, journal: Path):
     actual = journal_info(journal).format_version, packed_blocks(journal) > 0
-    version = {"packed": 2, "tight": 3, "wal": 4, "schema7": 4, "settings": 4, "messages": 4}.get(name, 1)
+    version = {"packed": 2, "tight": 3, "wal": 4, "schema7": 4, "settings": 4, "messages": 4, "funds": 4}.get(name, 1)
     assert actual == (version, version > 1)
 
 
@@ -117,7 +132,7 @@ def test_meta_has_a_checksum_only_in_format_4(name: str, journal: Path):
     """Older releases would not update the checksum."""
     with Meta(journal) as meta:
         meta.set_vote(meta.vote)
-        assert (b"checksum" in meta.entries()) == (name in ("wal", "schema7", "settings", "messages"))
+        assert (b"checksum" in meta.entries()) == (name in ("wal", "schema7", "settings", "messages", "funds"))
 
 
 def frames(journal: Path):
@@ -206,6 +221,17 @@ def test_the_addressed_journal_covers_every_rule_of_version_7(tmp_path: Path):
     assert [session.tenant for session in settings.sessions if session.tenant] == ["anna", "bert"]
     users = {user.name: (user.removed, user.disabled) for user in settings.engine.users if user.tenant_of is None}
     assert users == {"desk": (False, True), "other": (True, False)}
+
+
+def test_the_funds_journal_covers_deficits_retries_and_an_order_whose_session_changed_owner(tmp_path: Path):
+    reference = ReferenceReplica(set())
+    events = [event for frame in frames(unpacked("funds", tmp_path)) for event in reference.apply(frame)]
+    assert RejectReason.OWNER_IN_DEFICIT in {event.reason for event in events if isinstance(event, Rejected)}
+    assert CancelReason.INSUFFICIENT_FUNDS in {event.reason for event in events if isinstance(event, Cancelled)}
+    assert Administered(163, 1, 1) in events
+    (stored,) = HERE.glob("funds-*.snapshot.xz")
+    balances = funds_of(sections_of(lzma.decompress(stored.read_bytes()))["ENGN"]).balances
+    assert Balance("", 0, "DAI", Decimal("46.03208"), Decimal("5.95188")) in balances  # bought 4 of 10 at 0.99
 
 
 @pytest.mark.parametrize("released_snapshot", sorted(HERE.glob("*.snapshot.xz")), ids=lambda path: path.name)
