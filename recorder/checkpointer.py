@@ -9,6 +9,7 @@ from seriatim.recorder.builder.snapshot_schedule import SnapshotSchedule
 from seriatim.recorder.event_log.checkpoints import (
     Entry,
     VenueCheckpoint,
+    funds_entries,
     last_segment_has_checkpoints,
     session_entries,
 )
@@ -51,7 +52,8 @@ class Checkpointer:
         """The checkpoints of the venue and of every named session."""
         replica, state = self._replica, self._replica.state
         venue = VenueCheckpoint(state.seq, state.time_ns, state.epoch, replica.listings(), replica.encode_ledger())
-        return [*session_entries(state.seq, self._ledger.take_checkpoints(of_all=True)), venue.entry()]
+        sessions = session_entries(state.seq, self._ledger.take_checkpoints(of_all=True))
+        return [*funds_entries(state.seq, replica.encode_funds()), *sessions, venue.entry()]
 
     def do_work(self) -> None:
         """If no snapshot contains the ledger yet, request one as soon as the logic version allows it."""

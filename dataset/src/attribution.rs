@@ -1,15 +1,17 @@
-//! Attribution: the users, session names and client order ids that event rows lack. A recorder stores them with each
-//! record, so that a sink can output the same values as the tables without keeping state. See
+//! Attribution: the users, session names, client order ids and funds that event rows lack. A recorder stores them with
+//! each record, so that a sink can output the same values as the tables without keeping state. See
 //! `docs/internals/event-log-format.md`.
 
 use crate::batch::Batch;
 use crate::client_ids::{ClientId, ClientIds};
+use crate::funds_changes::FundsChanges;
 use crate::identities::{Identities, Identity};
 use crate::listings::Listings;
 use crate::names::Label;
 use crate::tables::event_number;
 use crate::writer::{Output, Writer};
 use engine::event::Event;
+use engine::rows::EventRow;
 use fix::client::SessionState;
 use recorder::encoding::{Decoder, Encoder};
 use recorder::ledger::Ledger;
@@ -22,11 +24,15 @@ use std::collections::BTreeMap;
 const SEQS: u8 = 1;
 const SESSION: u8 = 2;
 const CLIENT_ID: u8 = 3;
+/// An event's changes of funds are stored as the client order id of this number plus the event's index. Release 0.3.0
+/// ignores the id of an event that cannot exist, but refuses a new kind of entry.
+const FUNDS_EVENT: u32 = 1 << 31;
 
 /// Encodes the attribution of the events about orders, record by record.
 pub struct Attributor {
     identities: Identities,
     ids: ClientIds,
+    funds: FundsChanges,
     /// The last record that names each session.
     named_in: BySession,
     record: u32,
@@ -35,11 +41,12 @@ pub struct Attributor {
 }
 
 impl Attributor {
-    /// Starts at the position of a replica and its ledger.
+    /// Starts at the position of a replica and its ledger. The replica must record postings.
     pub fn new(replica: &Replica, ledger: &Ledger<SessionState>) -> Self {
         Self {
             identities: Identities::of(replica),
             ids: ClientIds::of(replica, Some(ledger)),
+            funds: FundsChanges::of(replica),
             named_in: BySession::default(),
             record: 1,
             first_seq: replica.position().seq + 1,
@@ -51,6 +58,10 @@ impl Attributor {
     #[inline]
     pub fn apply(&mut self, frame: &SequencedFrame, replica: &Replica) {
         self.identities.apply(&frame.command, replica);
+        if replica.engine().has_funds() {
+            let append = |index, text: &str| append_text(frame.seq, FUNDS_EVENT + index, text, &mut self.entries);
+            self.funds.apply(&frame.command, replica, append);
+        }
         let is_all_numeric = self.ids.is_all_numeric(frame.command.has_trailer());
         for (index, event) in replica.events().iter().enumerate() {
             use Event::*;
@@ -88,11 +99,7 @@ impl Attributor {
             ClientId::Text(text) => text,
             ClientId::Unknown => "",
         };
-        let out = &mut Encoder(&mut self.entries);
-        out.unsigned(CLIENT_ID);
-        out.unsigned(seq);
-        out.unsigned(event);
-        out.bytes(text.as_bytes());
+        append_text(seq, event, text, &mut self.entries);
     }
 
     /// Ends the record with the replica's last command, and returns its attribution; empty if it needs none.
@@ -111,6 +118,14 @@ impl Attributor {
         }
         std::mem::take(&mut self.entries)
     }
+}
+
+fn append_text(seq: u64, event: u32, text: &str, entries: &mut Vec<u8>) {
+    let out = &mut Encoder(entries);
+    out.unsigned(CLIENT_ID);
+    out.unsigned(seq);
+    out.unsigned(event);
+    out.bytes(text.as_bytes());
 }
 
 fn append_session(session: u32, Identity { user, session_name }: &Identity, entries: &mut Vec<u8>) {
@@ -168,10 +183,27 @@ pub fn copy_sessions(mut bytes: &[u8], sessions: &[u32], out: &mut Vec<u8>) {
     }
 }
 
+/// Returns the index and the changes of funds of each of the sorted `rows` that has any, given the attribution of their
+/// records, which may overlap. Returns `None` if that is malformed.
+pub fn funds_of<'a>(bytes: &'a [u8], rows: &[EventRow]) -> Option<Vec<(usize, &'a str)>> {
+    let (input, mut changes) = (&mut Decoder(bytes), Vec::new());
+    while !input.0.is_empty() {
+        if let Entry::Funds(key, text) = Entry::decode(input)?
+            && let Ok(row) = rows.binary_search_by_key(&key, |row| (row.seq, row.index))
+        {
+            changes.push((row, str::from_utf8(text).ok()?));
+        }
+    }
+    changes.sort_by_key(|(row, _)| *row);
+    changes.dedup_by_key(|(row, _)| *row);
+    Some(changes)
+}
+
 enum Entry<'a> {
     Seqs(u64, u64),
     Session(u32, &'a str, Option<&'a str>),
     ClientId((u64, u32), Option<&'a str>),
+    Funds((u64, u32), &'a [u8]),
 }
 
 impl<'a> Entry<'a> {
@@ -182,7 +214,10 @@ impl<'a> Entry<'a> {
         match input.unsigned()? {
             SEQS => Some(Self::Seqs(input.unsigned()?, input.unsigned()?)),
             SESSION => Some(Self::Session(input.unsigned()?, text(input)??, text(input)?)),
-            CLIENT_ID => Some(Self::ClientId((input.unsigned()?, input.unsigned()?), text(input)?)),
+            CLIENT_ID => match (input.unsigned()?, input.unsigned()?) {
+                (seq, event @ FUNDS_EVENT..) => Some(Self::Funds((seq, event - FUNDS_EVENT), input.bytes()?)),
+                key => Some(Self::ClientId(key, text(input)?)),
+            },
             _ => None,
         }
     }
@@ -223,6 +258,7 @@ impl Attribution {
                     let identity = Identity { user: Label::new(user), session_name: name.map(Label::new) };
                     decoded.identities.insert(session, identity);
                 }
+                Entry::Funds(..) => {}
                 Entry::ClientId(key, text) => {
                     decoded.ids.insert(key, ClientId::of_text(text.map(Into::into)));
                 }

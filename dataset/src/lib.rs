@@ -13,6 +13,7 @@ pub mod depth_samples;
 pub mod dump;
 pub mod encoding;
 mod fix_fields;
+pub mod funds_changes;
 pub mod gateway_ids;
 mod gateway_rejects;
 mod identities;

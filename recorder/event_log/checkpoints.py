@@ -26,6 +26,8 @@ from seriatim.recorder.event_log.session_commands import seal, unseal
 
 _VENUE_HEADER = struct.Struct("<qII")
 """Time, epoch and number of instruments."""
+_FUNDS_SESSION = 0
+"""The venue's funds are stored as the checkpoint of a session that cannot exist, where older readers ignore them."""
 
 
 class StoredCheckpoint(NamedTuple):
@@ -57,6 +59,11 @@ class VenueCheckpoint(NamedTuple):
 def session_entries(seq: int, checkpoints: list[tuple[int, int, bytes]]) -> list[Entry]:
     """The entries of checkpoints that were taken after the command `seq`, each with its session and event number."""
     return [(checkpoint_key(session, event), _value(seq, data)) for session, event, data in checkpoints]
+
+
+def funds_entries(seq: int, funds: str) -> list[Entry]:
+    """The entry that accompanies the venue checkpoint of `seq`, if the venue has funds."""
+    return session_entries(seq, [(_FUNDS_SESSION, seq, funds.encode())] if funds else [])
 
 
 def _value(seq: int, payload: bytes) -> bytes:
@@ -115,6 +122,18 @@ def venue_checkpoint(log: EventLog, seq: int | None) -> VenueCheckpoint | None:
     terms = np.frombuffer(payload, LISTING, count, _VENUE_HEADER.size).copy()
     ledger = payload[_VENUE_HEADER.size + terms.nbytes :]
     return VenueCheckpoint(seq_of(found.key), time_ns, epoch, terms, ledger)
+
+
+def funds_checkpoint(log: EventLog, seq: int) -> tuple[int, str] | None:
+    """The seq and the funds of the newest venue checkpoint at or before `seq`, or else those of a new venue if the log
+    is whole. Raises `EventLogDamaged`.
+    """
+    if (venue := log.last_entry(venue_checkpoint_key(0), venue_checkpoint_key(seq))) is None:
+        return (0, "") if log.first_seq == 1 else None
+    key = checkpoint_key(_FUNDS_SESSION, seq_of(venue.key))
+    if (found := log.last_entry(key, key)) is not None:
+        return seq_of(venue.key), _stored_payload(log, found).decode()
+    return (seq_of(venue.key), "") if log.first_seq <= venue.segment else None  # or it was truncated meanwhile
 
 
 def last_segment_has_checkpoints(log: EventLog) -> bool:

@@ -5,8 +5,9 @@ use super::call::{ForkAwareMutex, detached, lock};
 use super::engine::class::Rows;
 use super::ledger::LedgerHandle;
 use super::replica::ReplicaHandle;
+use super::tables::from_later_release;
 use crate::sequencer::recording::{Recorded, Recording};
-use dataset::attribution::Attributor;
+use dataset::attribution::{Attributor, funds_of};
 use engine::rows::EventRow;
 use pyo3::ffi;
 use pyo3::prelude::*;
@@ -64,6 +65,10 @@ impl RecordingHandle {
 
     fn attribute(&self, py: Python<'_>, replica: &ReplicaHandle, ledger: &LedgerHandle) -> PyResult<()> {
         let recording = self.recording.get(py)?;
+        replica.call(py, |replica| {
+            replica.record_postings();
+            Ok(())
+        })?;
         ledger.call_with(py, replica, |ledger, replica| {
             lock(recording).attributor = Some(Attributor::new(replica, ledger));
         })
@@ -95,6 +100,21 @@ pub mod recording {
 
     #[pymodule_export]
     use super::RecordingHandle;
+
+    #[pyfunction]
+    fn funds_checkpoint(py: Python<'_>, replica: &ReplicaHandle) -> PyResult<String> {
+        replica.call(py, |replica| Ok(dataset::funds_changes::checkpoint(replica)))
+    }
+
+    #[pyfunction]
+    fn funds_changes<'a>(
+        py: Python<'_>,
+        attribution: &'a [u8],
+        rows: Buffer<'_, EventRow>,
+    ) -> PyResult<Vec<(usize, &'a str)>> {
+        let rows = &*rows;
+        detached(py, || funds_of(attribution, rows).ok_or_else(from_later_release))
+    }
 
     #[pyfunction]
     fn session_events<'py>(

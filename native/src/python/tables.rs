@@ -26,6 +26,10 @@ fn export<'py>(batch: &mut Batch, allocate: &Bound<'py, PyAny>) -> PyResult<Expo
     Ok((rows, memory, columns))
 }
 
+pub fn from_later_release() -> Error {
+    invalid("the event log is from a later release; upgrade this program".into())
+}
+
 fn invalid(message: String) -> Error {
     Error::new(Code::InvalidArgument, message)
 }
@@ -151,8 +155,7 @@ pub mod tables {
         let (bytes, keys, orders) = (&*attribution, seqs.iter().zip(&*events), sessions.iter().zip(&*cl_ord_ids));
         let event = |((&seq, &event), (&session, &cl_ord_id))| OrderEvent { seq, event, session, cl_ord_id };
         let mut batch = detached(allocate.py(), || {
-            attribution::attribute(bytes, keys.zip(orders).map(event))
-                .ok_or_else(|| invalid("the event log is from a later release; upgrade this program".into()))
+            attribution::attribute(bytes, keys.zip(orders).map(event)).ok_or_else(from_later_release)
         })?;
         export(&mut batch, allocate)
     }

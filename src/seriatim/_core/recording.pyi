@@ -7,7 +7,7 @@ from typing_extensions import Buffer
 from seriatim._core.ledger import Ledger
 from seriatim._core.replica import Replica
 
-__all__ = ["Recording", "answered_commands", "session_events"]
+__all__ = ["Recording", "answered_commands", "funds_changes", "funds_checkpoint", "session_events"]
 
 @final
 class Recording:
@@ -25,6 +25,12 @@ class Recording:
         """Execute blocks. Return the fields of `Recorded`, with `EVENT` and `LISTING` rows for its events."""
 
     def hash_at(self, seq: int) -> int | None: ...
+
+def funds_checkpoint(replica: Replica) -> str:
+    """A replica's funds in the format of the event log."""
+
+def funds_changes(attribution: bytes, rows: NDArray[Any]) -> list[tuple[int, str]]:
+    """The index and the changes of funds of each of the sorted `EVENT` rows that has any."""
 
 def session_events(rows: NDArray[Any], eventless: Sequence[tuple[int, int, int]], session: int) -> bytearray:
     """Select one session's `EVENT` rows. `rows` must cover whole commands, and `eventless` is sorted by seq."""
