@@ -212,6 +212,9 @@ class RemoteCursor:
     def idle_checkpoint(self) -> None:
         """Return None: this cursor resumes at the last event anyway."""
 
+    def funds(self) -> None:
+        """Return None: recorders serve no past state."""
+
     def close(self) -> None:
         """End the stream, and discard the events that were not returned."""
         if self._stream is not None:
@@ -239,7 +242,7 @@ class ClusterSource:
         del store, take_back
         raise ConfigError(
             f"{DIVERGED}. The store is unchanged, and may be their only record. To undo them, {RUN_LOCALLY_HINT}, and "
-            "with --rollback"
+            "with --rollback. Without that option, a PostgreSQL sink there names the lost transfers"
         ) from None
 
     def resolve_gap(self, store: Store, error: PositionGone, wait: Callable[[], object] | None) -> None:

@@ -20,6 +20,7 @@ from seriatim.recorder.event_log.position import (
 from seriatim.recorder.follow.live_log import LiveLog
 from seriatim.recorder.follow.ring import RingWakeup
 from seriatim.sinks.baseline import first_event, oldest_mark
+from seriatim.sinks.funds import FundsState, funds_before
 from seriatim.sinks.proof import Mark, Proof
 from seriatim.sinks.store import START, Checkpoint
 
@@ -77,6 +78,11 @@ class Cursor:
         """Return the checkpoint past any eventless commands read since the last batch; None if there were none."""
         has_advanced = bool(self._proof.spans) and not self._next_event and self.next_seq > self._checkpoint.seq
         return Checkpoint(self.next_seq, 0, self._proof.encode()) if has_advanced else None
+
+    def funds(self) -> FundsState | None:
+        """Return the funds at the verified position; None if the log has no checkpoint before it."""
+        funds = funds_before(self._log, self.next_seq, self._next_event, self._record_at)
+        return funds if self.verify() else None
 
     def verify(self) -> bool:
         """Check that the position is on the log's history. Return False if the log has not reached it."""

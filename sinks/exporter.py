@@ -16,7 +16,7 @@ from seriatim.recorder.event_log import NO_EVENTS
 from seriatim.sinks.cursor import needed_seq
 from seriatim.sinks.passwords import redact
 from seriatim.sinks.source import EventCursor, EventSource
-from seriatim.sinks.store import BatchRefused, Checkpoint, Store, StoreBusy, StoreUnavailable, Superseded
+from seriatim.sinks.store import BatchRefused, Checkpoint, FundsStore, Store, StoreBusy, StoreUnavailable, Superseded
 
 log = Log("seriatim.sink")
 
@@ -146,6 +146,8 @@ class Exporter:
         if not cursor.verify() and not self._await_log(store, cursor):
             return
         self._claim(store)
+        if isinstance(store, FundsStore) and store.may_lack_funds:
+            _load_skipped_funds(store, cursor)
         while not self.stopped.is_set():
             started_at = time.monotonic()
             has_written = self._write_batch(store, cursor)
@@ -228,3 +230,12 @@ class Exporter:
             cursor.await_events(WAIT_S)
             self._check_if_due(store, cursor)
         return False
+
+
+def _load_skipped_funds(store: FundsStore, cursor: EventCursor) -> None:
+    if (funds := cursor.funds()) is None:
+        log.info("an older sink began this store; if the venue had assets then, run this one once on a recorder's LOG")
+        return
+    if funds.assets:
+        log.warning("an older sink has skipped postings, transfers and fees", before_seq=cursor.next_seq)
+    store.load_funds(funds)

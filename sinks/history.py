@@ -10,6 +10,8 @@ from enum import IntEnum
 import numpy as np
 
 from seriatim.engine import NO_PRICE, EventKind
+from seriatim.engine.amounts import EXACT, amount_text
+from seriatim.engine.fill_fees import fee_column, is_funded
 from seriatim.schemas import CancelReason, Liquidity, OrdType, Side, TimeInForce
 
 Columns = dict[str, np.ndarray]
@@ -101,7 +103,18 @@ def executions(rows: np.ndarray) -> Columns:
         "quantity": np.where(is_trade, doubled["quantity"], -doubled["quantity"]),
         "left": np.ma.array(_interleave(rows["leaves"], rows["contra_leaves"]), mask=~is_trade),
         "liquidity": _name_column(_interleave(taker_liquidity, maker_liquidity), LIQUIDITIES, is_trade),
+        "fee": fees(rows).ravel(),
     }
+
+
+def fees(rows: np.ndarray) -> np.ndarray:
+    """Return the taker's and the maker's fee of each trade, as decimal text: negated in a bust, None if unfunded."""
+    texts, funded = np.full((len(rows), 2), None, object), is_funded(rows)
+    are_busts = (rows["kind"][funded] == EventKind.TRADE_BUSTED).tolist()
+    for party in (0, 1):
+        charged = zip(fee_column(rows[funded], is_contra=party == 1), are_busts, strict=True)
+        texts[funded, party] = [amount_text(EXACT.minus(fee) if is_bust else fee) for fee, is_bust in charged]
+    return texts
 
 
 TABLES = {"orders": orders, "executions": executions, "trades": trades}

@@ -32,6 +32,8 @@ from seriatim.sinks.parquet_names import names_of
 from seriatim.sinks.store import START, Baseline, Checkpoint, StoreUnavailable
 
 INSTRUMENTS, FORMAT_1_INSTRUMENTS = "instruments", "instruments.parquet"
+AMOUNT = pa.decimal128(DIGITS, 18)
+"""Holds every amount of every asset."""
 FIRST_PAUSE_S = 1.0
 PAUSE_GROWTH = 1.25
 INTERVAL_S = 600
@@ -69,6 +71,7 @@ class ParquetStore(Closeable):
                 "decimals": scale,
                 "has_stop_price": True,
                 "has_names": True,
+                "has_fee": True,
                 "first_ids": {},
                 **START._asdict(),
             }
@@ -180,7 +183,7 @@ class ParquetStore(Closeable):
             "time": pa.array(columns["time_ns"], pa.timestamp("ns", "UTC")),
             "symbol": pa.repeat(instrument.symbol, len(columns["seq"])),
         }
-        omitted = {"time_ns", "instrument"}
+        omitted = {"time_ns", "instrument", "fee"}
         # An older directory lacks the column, and all its files must have the same columns.
         if not self._directory.manifest.get("has_stop_price"):
             omitted.add("stop_price")
@@ -196,6 +199,8 @@ class ParquetStore(Closeable):
             arrays |= zip(names.schema.names, names.columns, strict=True)
         if self._first_ids is not None:
             arrays["first_id"] = pa.repeat(self._first_ids.get(str(instrument.id), instrument.id), len(columns["seq"]))
+        if "fee" in columns and self._directory.manifest.get("has_fee"):
+            arrays["fee"] = pa.array(columns["fee"], pa.string()).cast(AMOUNT)
         return pa.table(arrays)
 
     def _decimal_column(self, counts: np.ndarray, size: Decimal, symbol: str) -> pa.Array:

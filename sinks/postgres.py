@@ -1,16 +1,16 @@
-"""PostgreSQL sink: orders, trades and positions.
+"""PostgreSQL sink: orders, trades, positions and funds.
 
 Each batch is written in one transaction with its checkpoint, so every event is applied exactly once across crashes.
 """
 
 from collections.abc import Callable
-from functools import partial
 
 from psycopg import errors
 
 from seriatim._common.closeable import Closeable
 from seriatim.errors import ConfigError
 from seriatim.recorder.event_log import Events
+from seriatim.sinks.funds import FundsState
 from seriatim.sinks.postgres_connection import (
     connect,
     interrupt,
@@ -20,6 +20,7 @@ from seriatim.sinks.postgres_connection import (
     transaction,
     translated_errors,
 )
+from seriatim.sinks.postgres_funds import describe_transfers, reset_funds, write_funds
 from seriatim.sinks.postgres_schema import MIGRATIONS
 from seriatim.sinks.postgres_tables import load_baseline, undo_events, write_events
 from seriatim.sinks.store import (
@@ -41,9 +42,13 @@ NO_TIMEOUTS = """
 """
 """Lifts the timeouts for a transaction that cannot be split. `transaction_timeout` exists since PostgreSQL 17."""
 WRITE_TIMEOUT_S, CHECK_TIMEOUT_S = 30.0, 15.0
-READ_CHECKPOINT = "SELECT journal::bytea, seq, index, epochs::bytea FROM seriatim.place"
+READ_CHECKPOINT = "SELECT journal::bytea, seq, index, epochs::bytea, funds_at IS NULL FROM seriatim.place"
 """Reads text as bytes, whatever the client encoding."""
 WIDEN_POSITIONS = "ALTER TABLE seriatim.positions ALTER lots TYPE numeric"
+SKIPPED_FUNDS = (
+    "an older sink has skipped this venue's funds: run this sink with --once on a recorder's LOG, or an archive, that "
+    "has the state at seq {seq}, or use a new database"
+)
 
 
 class PostgresStore(Closeable):
@@ -57,7 +62,7 @@ class PostgresStore(Closeable):
     pause_s = 0.0
 
     def __init__(self, address: str, journal: str) -> None:
-        self._journal = journal
+        self._journal, self.may_lack_funds = journal, False
         with translated_errors():
             self._connection = connect(address)
         try:
@@ -100,7 +105,8 @@ class PostgresStore(Closeable):
             raise StoreUnavailable("the database has lost the table seriatim.place, or its migration") from error
         if row is None:
             return None
-        journal, seq, event, epochs = row
+        journal, seq, event, epochs, is_unchecked = row
+        self.may_lack_funds = is_unchecked and (seq, event) != START[:2]
         if journal.decode() != self._journal:
             raise ConfigError("the database belongs to another journal; use another database")
         return Checkpoint(seq, event, epochs.decode())
@@ -111,9 +117,17 @@ class PostgresStore(Closeable):
         Raises BatchRefused after any transient failure, because a proxy or the kernel ends the connection of a
         batch that is too large. Raises Superseded if another sink has moved the checkpoint.
         """
+
+        def change() -> None:
+            write_events(self._connection, events)
+            if (funds := write_funds(self._connection, events)) is not None and self.may_lack_funds:
+                if not funds.has_beginning:
+                    raise ConfigError(SKIPPED_FUNDS.format(seq=self.checkpoint.seq))
+                self.may_lack_funds = False
+
         try:
             with time_limit(self._connection, WRITE_TIMEOUT_S):
-                self._commit(partial(write_events, self._connection, events), checkpoint)
+                self._commit(change, checkpoint)
         except Superseded:
             raise
         except StoreUnavailable as error:
@@ -125,14 +139,34 @@ class PostgresStore(Closeable):
         def change() -> None:
             self._connection.execute(NO_TIMEOUTS)
             (load_baseline if self.checkpoint == START else undo_events)(self._connection, baseline)
+            reset_funds(self._connection, baseline.funds or FundsState(), baseline.checkpoint)
+            self.may_lack_funds = False
 
         self._commit(change, baseline.checkpoint)
+
+    def load_funds(self, funds: FundsState) -> None:
+        """Store the funds at the checkpoint, unless another sink has just done so."""
+
+        def change() -> None:
+            if self.may_lack_funds:
+                self._connection.execute(NO_TIMEOUTS)
+                reset_funds(self._connection, funds, self.checkpoint)
+                self.may_lack_funds = False
+
+        self._commit(change, self.checkpoint)
+
+    def describe_transfers(self, seq: int) -> str:
+        """Name the stored transfers from a seq on; empty if there are none."""
+        with translated_errors(), transaction(self._connection):
+            self._connection.execute(NO_TIMEOUTS)
+            return describe_transfers(self._connection, seq)
 
     def _commit(self, change: Callable[[], None], checkpoint: Checkpoint) -> None:
         def attempt() -> None:
             with transaction(self._connection):
-                self._advance_checkpoint(checkpoint)
+                self._check_checkpoint(self._read_checkpoint(for_update=True))
                 change()
+                self._advance_checkpoint(checkpoint)
 
         with translated_errors():
             try:
@@ -153,8 +187,8 @@ class PostgresStore(Closeable):
             ) from error
 
     def _advance_checkpoint(self, checkpoint: Checkpoint) -> None:
-        self._check_checkpoint(self._read_checkpoint(for_update=True))
-        self._connection.execute("UPDATE seriatim.place SET seq = %s, index = %s, epochs = %s", checkpoint)
+        values = *checkpoint, None if self.may_lack_funds else list(checkpoint[:2])
+        self._connection.execute("UPDATE seriatim.place SET seq = %s, index = %s, epochs = %s, funds_at = %s", values)
 
     def check(self) -> None:
         """Raise StoreUnavailable if the database is gone, unresponsive or read-only, or has lost commits."""

@@ -97,6 +97,50 @@ MIGRATIONS = (
             JOIN seriatim.current_instruments USING (instrument) WHERE NOT busted GROUP BY 1, 2
         ) AS days JOIN seriatim.instruments ON id = last_id;
     """,
+    # `funds_at` is null until the funds are known to be complete, because an older sink skips them. From then on its
+    # constraint stops an older sink that is still connected.
+    """
+    ALTER TABLE seriatim.place ADD COLUMN funds_at bigint[],
+        ADD CONSTRAINT upgrade_older_sinks CHECK (funds_at = ARRAY[seq, index]);
+    ALTER TABLE seriatim.instruments ADD COLUMN base text, ADD COLUMN quote text;
+    ALTER TABLE seriatim.trades ADD COLUMN buy_fee numeric, ADD COLUMN sell_fee numeric;
+    CREATE TABLE seriatim.assets (asset text PRIMARY KEY, decimals smallint NOT NULL);
+    CREATE TABLE seriatim.tenants (owner text PRIMARY KEY, gateway_user text NOT NULL, tenant text NOT NULL);
+    CREATE TABLE seriatim.wallets (
+        owner text, account bigint, asset text, total numeric NOT NULL, held numeric NOT NULL,
+        PRIMARY KEY (owner, account, asset)
+    );
+    CREATE TABLE seriatim.postings (
+        seq bigint, posting bigint, time timestamptz NOT NULL, kind text NOT NULL, owner text NOT NULL,
+        account bigint NOT NULL, asset text NOT NULL, amount numeric NOT NULL, balance numeric NOT NULL,
+        trade_id bigint, instrument bigint, source text, number bigint, PRIMARY KEY (seq, posting)
+    );
+    CREATE TABLE seriatim.transfers (
+        seq bigint NOT NULL, time timestamptz NOT NULL, kind text NOT NULL, source text, number bigint,
+        withdrawal numeric(20), owner text, account bigint, to_owner text, to_account bigint, asset text,
+        amount numeric, reject_reason text, session bigint, PRIMARY KEY (source, number)
+    );
+    CREATE VIEW seriatim.balances AS
+        SELECT owner, tenant, account, asset, total, held, total - held AS available
+        FROM seriatim.wallets LEFT JOIN seriatim.tenants USING (owner);
+    CREATE VIEW seriatim.pending_withdrawals AS
+        SELECT seq, time, source, number, owner, tenant, account, asset, amount
+        FROM seriatim.transfers LEFT JOIN seriatim.tenants USING (owner)
+        WHERE kind = 'withdraw' AND reject_reason IS NULL AND NOT EXISTS (
+            SELECT FROM seriatim.transfers AS settlements
+            WHERE source = transfers.source AND withdrawal = transfers.number AND reject_reason IS NULL
+        );
+    CREATE OR REPLACE VIEW seriatim.executions AS
+        SELECT trade_id, trades.time, order_id, session, account, symbol,
+            CASE side WHEN 1 THEN 'buy' ELSE 'sell' END AS side,
+            trades.price * tick_size AS price, trades.quantity * lot_size AS quantity, busted, current_id,
+            fee, CASE WHEN fee IS NOT NULL THEN quote END AS fee_asset
+        FROM seriatim.trades
+        JOIN seriatim.current_instruments USING (instrument)
+        CROSS JOIN LATERAL (VALUES (buy_order, buy_fee), (sell_order, sell_fee)) AS sides (order_id, fee)
+        JOIN seriatim.orders USING (order_id)
+        JOIN seriatim.instruments ON id = trades.instrument;
+    """,
 )
 """The tables hold ticks and lots; the views convert them to decimal prices and quantities. The table `place` holds the
 position in the event log from which the sink continues, and `busts` holds both sides of each bust, so that the bust can

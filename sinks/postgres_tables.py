@@ -1,7 +1,6 @@
 """Changes the PostgreSQL sink's tables of instruments, orders, trades and positions, in the caller's transaction."""
 
 from collections.abc import Iterable, Mapping, Sequence
-from datetime import UTC, datetime, timedelta
 from typing import Any
 
 import numpy as np
@@ -13,9 +12,9 @@ from seriatim.recorder.event_log import Events
 from seriatim.schemas import Side
 from seriatim.sinks import history
 from seriatim.sinks.postgres_connection import Connection
+from seriatim.sinks.postgres_rows import copy_rows, time_of
 from seriatim.sinks.store import START, Baseline, LiveOrder
 
-EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 STATE_COLUMNS = "order_id, cl_ord_id, price, stop_price, quantity, left_to_trade, filled, value, cancel_reason"
 """The columns of an `OrderState`."""
 STATES = f"""
@@ -104,8 +103,8 @@ def load_baseline(connection: Connection, baseline: Baseline) -> None:
         connection.execute(f"DELETE FROM seriatim.{table}".encode())
     _add_instruments(connection, baseline.instruments, baseline.retired)
     _add_orders(connection, baseline.orders)
-    _copy(connection, "earlier_trades", baseline.trade_accounts)
-    _copy(connection, "positions", ((*key, lots) for key, lots in (baseline.positions or {}).items()))
+    copy_rows(connection, "earlier_trades", baseline.trade_accounts)
+    copy_rows(connection, "positions", ((*key, lots) for key, lots in (baseline.positions or {}).items()))
 
 
 def undo_events(connection: Connection, baseline: Baseline) -> None:
@@ -147,16 +146,19 @@ def _write_orders(connection: Connection, events: np.ndarray) -> None:
 
 def _add_orders(connection: Connection, orders: Iterable[Sequence[Any]]) -> None:
     """Insert orders, each with the fields of a `LiveOrder`."""
-    rows = ((*state, seq, _time_of(time_ns), *terms) for state, seq, time_ns, *terms in orders)
-    _copy(connection, f"orders ({ORDER_COLUMNS})", rows)
+    rows = ((*state, seq, time_of(time_ns), *terms) for state, seq, time_ns, *terms in orders)
+    copy_rows(connection, f"orders ({ORDER_COLUMNS})", rows)
 
 
 def _write_trades(connection: Connection, events: np.ndarray) -> None:
     trades = history.trades(events)
     is_new = trades["quantity"] > 0
-    times = map(_time_of, trades["time_ns"][is_new].tolist())
+    times = map(time_of, trades["time_ns"][is_new].tolist())
     columns = (trades[name][is_new].tolist() for name in TRADE_COLUMNS.split(", ")[1:])
-    _copy(connection, f"trades ({TRADE_COLUMNS})", zip(times, *columns, strict=True))
+    own, contra = history.fees(events[is_new]).T
+    is_buy = events["side"][is_new] == Side.BUY
+    fees = np.where(is_buy, own, contra), np.where(is_buy, contra, own)
+    copy_rows(connection, f"trades ({TRADE_COLUMNS}, buy_fee, sell_fee)", zip(times, *columns, *fees, strict=True))
     if busted := trades["trade_id"][~is_new].tolist():
         connection.execute(
             "UPDATE seriatim.trades SET busted = true WHERE trade_id = ANY(%s::bigint[])", [_array(busted)]
@@ -180,13 +182,7 @@ def _write_busts(connection: Connection, sides: np.ndarray) -> None:
     if len(busts := sides[sides["kind"] == EventKind.TRADE_BUSTED]):
         # A bust's row has the trade id in `orig_cl_ord_id`.
         fields = ["orig_cl_ord_id", "order_id", "seq", "session", "instrument", "side", "price", "quantity"]
-        _copy(connection, "busts", busts[fields].tolist())
-
-
-def _copy(connection: Connection, table: str, rows: Iterable[Sequence[Any]]) -> None:
-    with connection.cursor() as cursor, cursor.copy(f"COPY seriatim.{table} FROM STDIN".encode()) as copy:
-        for row in rows:
-            copy.write_row(row)
+        copy_rows(connection, "busts", busts[fields].tolist())
 
 
 def _array(numbers: Iterable[int | None]) -> str:
@@ -197,8 +193,3 @@ def _array(numbers: Iterable[int | None]) -> str:
 def _arrays(rows: Iterable[Sequence[int | None]]) -> list[str]:
     """Return an array literal for each column."""
     return list(map(_array, zip(*rows, strict=True)))
-
-
-def _time_of(time_ns: int) -> datetime:
-    """Convert a log timestamp, truncating it to microseconds."""
-    return EPOCH + timedelta(microseconds=time_ns // 1000)

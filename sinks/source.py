@@ -13,7 +13,8 @@ from seriatim.recorder.event_log.layout import checked_meta
 from seriatim.recorder.event_log.reader import CommittedLog
 from seriatim.sinks.baseline import common_baseline, oldest_baseline
 from seriatim.sinks.cursor import Cursor
-from seriatim.sinks.store import START, Checkpoint, Store
+from seriatim.sinks.funds import FundsState, funds_before
+from seriatim.sinks.store import START, Baseline, Checkpoint, FundsStore, Store, StoreUnavailable
 
 log = Log("seriatim.sink")
 
@@ -54,6 +55,10 @@ class EventCursor(Protocol):
 
     def idle_checkpoint(self) -> Checkpoint | None:
         """Return the checkpoint past any eventless commands read since the last batch; None if there were none."""
+        ...
+
+    def funds(self) -> FundsState | None:
+        """Return the funds at the verified position; None if the source cannot tell."""
         ...
 
 
@@ -126,12 +131,22 @@ class LocalSource:
             ) from None
         seq = baseline.checkpoint.seq
         self.claim(store, max(seq - 1, START.seq))
+        transfers = store.describe_transfers(seq) if isinstance(store, FundsStore) else ""
+        lost = transfers and f". The transfers among them are {transfers}"
         if not take_back:
             raise ConfigError(
-                f"{DIVERGED}. The store is unchanged, and may be their only record. Add --rollback to undo what it "
-                f"has from seq {seq} on, or use a new store"
+                f"{DIVERGED}{lost}. The store is unchanged, and may be their only record. Add --rollback to undo what "
+                f"it has from seq {seq} on, or use a new store"
             ) from None
-        log.warning(f"{DIVERGED}; rolling them back", from_seq=seq, to_seq=store.checkpoint.seq)
+        log.warning(f"{DIVERGED}; rolling them back{lost}", from_seq=seq, to_seq=store.checkpoint.seq)
+        self._reset(store, baseline)
+
+    def _reset(self, store: Store, baseline: Baseline) -> None:
+        if isinstance(store, FundsStore):
+            funds = funds_before(self._log, baseline.checkpoint.seq, 0, self._log.with_attribution)
+            if funds is None:
+                raise StoreUnavailable("the event log was truncated while the sink read its funds")
+            baseline = baseline._replace(funds=funds)
         store.reset(baseline)
 
     def resolve_gap(self, store: Store, error: PositionGone, wait: Callable[[], object] | None) -> None:
@@ -156,7 +171,7 @@ class LocalSource:
             return
         lacks = "ended orders and trades" if baseline.positions is not None else "ended orders, trades and positions"
         log.warning(f"the event log is truncated, so the store lacks earlier {lacks}", from_seq=baseline.checkpoint.seq)
-        store.reset(baseline)
+        self._reset(store, baseline)
 
     def pause(self) -> None:
         self._close_cursor()

@@ -3,12 +3,13 @@
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from types import MappingProxyType
-from typing import NamedTuple, Protocol, Self
+from typing import NamedTuple, Protocol, Self, runtime_checkable
 
 from seriatim.engine import Instrument
 from seriatim.engine.order_state import OrderState
 from seriatim.errors import SeriatimError
 from seriatim.recorder.event_log import Events
+from seriatim.sinks.funds import FundsState
 
 
 class StoreUnavailable(SeriatimError):
@@ -86,6 +87,8 @@ class Baseline(NamedTuple):
     """The retired instrument ids, each with its successor, or None if it was delisted."""
     trade_accounts: Sequence[tuple[int, int, int]] = ()
     """See `VenueState.trade_accounts`."""
+    funds: FundsState | None = None
+    """Only a `FundsStore` gets them."""
 
 
 class Store(Protocol):
@@ -126,3 +129,18 @@ class Store(Protocol):
     def __enter__(self) -> Self: ...
 
     def __exit__(self, *_: object) -> None: ...
+
+
+@runtime_checkable
+class FundsStore(Protocol):
+    """The further members of a store that has wallets and transfers."""
+
+    may_lack_funds: bool
+    """True if an older release, which skips funds, has written the store, and it has not been checked since."""
+
+    def load_funds(self, funds: FundsState) -> None:
+        """Store the funds at the checkpoint."""
+
+    def describe_transfers(self, seq: int) -> str:
+        """Name the stored transfers from a seq on; empty if there are none."""
+        ...

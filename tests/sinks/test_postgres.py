@@ -113,7 +113,7 @@ def test_a_second_sink_is_superseded_but_one_whose_commits_were_lost_retries(pos
         with pytest.raises(Superseded, match="another sink"):
             write_batch(second, trade_events(1))
         first.check()
-        postgres.execute("UPDATE seriatim.place SET seq = 1", "shared")
+        postgres.execute("UPDATE seriatim.place SET seq = 1, funds_at = NULL", "shared")
         for call in (first.check, lambda: write_batch(first, trade_events(1))):
             with pytest.raises(StoreUnavailable, match="lost commits"):
                 call()

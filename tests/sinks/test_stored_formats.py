@@ -4,7 +4,8 @@ Each `golden/format-*` archive has the events before seq 400 of the golden journ
 commands that recreate a Redis database. `golden/names` has an event log with attribution for both days in
 `test_parquet_names.py`, and a Parquet directory for the first. `golden/retirements` has an event log with an amendment
 and a delisting, and the Redis hashes and PostgreSQL dump exported from that log. `golden/first-ids` has the log of
-`test_life_cycle.py`, and a Parquet directory up to its first rename.
+`test_life_cycle.py`, and a Parquet directory up to its first rename. `golden/funds` has the truncated log of a
+`FundedVenue`, the engine's funds at its end, and a Parquet directory without its last day.
 """
 
 import json
@@ -14,9 +15,11 @@ from pathlib import Path
 import pyarrow.parquet as pq
 import pytest
 
+from seriatim.engine.funds import read_funds
 from seriatim.errors import ConfigError
 from tests.golden.test_golden import KEY, unpacked
 from tests.recorder.recorder_help import record_once
+from tests.sinks.funded_venue import assert_has_funds
 from tests.sinks.postgres_server import PostgresServer
 from tests.sinks.redis_server import RedisServer
 from tests.sinks.store_readers import ParquetReader, PostgresReader, RedisReader, write
@@ -126,3 +129,14 @@ def test_a_parquet_directory_with_first_ids_continues_across_an_amendment(tmp_pa
     write(tmp_path / "log", store)
     symbols = store.fetch_all("SELECT DISTINCT first_id, symbol FROM trades ORDER BY ALL")
     assert symbols == [(1, "ASH"), (1, "OAK"), (2, "ELM"), (2, "OAK")]
+
+
+def test_an_event_log_with_funds_fills_a_database_and_continues_a_parquet_directory(
+    tmp_path: Path, postgres: PostgresServer
+):
+    parquet, database = ParquetReader(unpack("funds", tmp_path) / "tables"), PostgresReader(postgres, "golden_funds")
+    for store in (parquet, database):
+        write(tmp_path / "log", store)
+    assert_has_funds(database, read_funds((tmp_path / "funds").read_bytes()))
+    fees = "SELECT fee FROM executions WHERE quantity > 0 AND fee <> 0 ORDER BY 1"
+    assert parquet.fetch_all(fees) == postgres.fetch_all(fees.replace("FROM ", "FROM seriatim."), database.name) != []
