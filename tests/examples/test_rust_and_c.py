@@ -22,6 +22,7 @@ from seriatim.tools.keygen import write_tls_files
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import instrument, order, small_node, suspended
+from tests.bus.funded_market import funded_market
 from tests.bus.messages import logged, numbered
 from tests.examples.c_library import INCLUDE, ROOT, CClient, Failure, Library, build
 from tests.recorder.recorder_help import WatchedRecorder
@@ -286,3 +287,19 @@ def test_a_batch_reports_its_progress_and_can_be_repeated(connect: Connect, libr
         assert (progress.published, progress.sent) == (700, 700)
         assert client.events("poll")["kind"].tolist() == [EventKind.ACCEPTED]
     assert list(logged(node, "batch").values()) == payloads
+
+
+def test_a_funded_fill_has_its_fee(library: Library, node: SupervisedNode, connect: Connect):
+    node.administer(*funded_market(20, ""))
+    ask, ffi = orders(2, 20, Side.SELL)[1:], library.ffi
+    with connect() as client:
+        client.events("call", client.rows(ask))
+        client.send(orders(1, 20))
+        events = client.next_events()
+    rows, fee = ffi.from_buffer("SeriatimEvent[]", events), ffi.new("SeriatimFee *")
+    fees = [
+        library.lib.seriatim_fee(row, fee)
+        and (ffi.string(fee.text), fee.units_high << 64 | fee.units_low, fee.decimals)
+        for row in (ffi.NULL, *(rows + index for index in range(len(events))))
+    ]
+    assert fees == [False, False, (b"-0.0001", -(10**14), 18), (b"0.0025", 25 * 10**14, 18)]

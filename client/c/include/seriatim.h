@@ -295,6 +295,23 @@ enum SeriatimRejectReason
     SERIATIM_REJECT_REASON_INSTRUMENT_DELISTED = 60,
     SERIATIM_REJECT_REASON_INSTRUMENT_AMENDED = 61,
     SERIATIM_REJECT_REASON_INVALID_AMENDMENT = 62,
+    SERIATIM_REJECT_REASON_INSUFFICIENT_FUNDS = 63,
+    SERIATIM_REJECT_REASON_UNKNOWN_ASSET = 64,
+    SERIATIM_REJECT_REASON_INVALID_ASSET = 65,
+    SERIATIM_REJECT_REASON_INEXACT_SIZES = 66,
+    SERIATIM_REJECT_REASON_INVALID_FEES = 67,
+    SERIATIM_REJECT_REASON_INSTRUMENT_HAS_ORDERS = 68,
+    SERIATIM_REJECT_REASON_INVALID_OWNER = 69,
+    SERIATIM_REJECT_REASON_INVALID_AMOUNT = 70,
+    SERIATIM_REJECT_REASON_SUPPLY_EXCEEDED = 71,
+    SERIATIM_REJECT_REASON_OWNER_IN_DEFICIT = 72,
+    SERIATIM_REJECT_REASON_TOO_MANY_WALLETS = 73,
+    SERIATIM_REJECT_REASON_INVALID_SOURCE = 74,
+    SERIATIM_REJECT_REASON_TRANSFER_GAP = 75,
+    SERIATIM_REJECT_REASON_TRANSFER_NUMBER_REUSED = 76,
+    SERIATIM_REJECT_REASON_TRANSFER_TOO_OLD = 77,
+    SERIATIM_REJECT_REASON_UNKNOWN_WITHDRAWAL = 78,
+    SERIATIM_REJECT_REASON_TOO_MANY_WITHDRAWALS = 79,
     SERIATIM_REJECT_REASON_NULL_VAL = 255,
 };
 #ifndef __cplusplus
@@ -325,6 +342,7 @@ enum SeriatimCancelReason
     SERIATIM_CANCEL_REASON_INSTRUMENT_DELISTED = 20,
     SERIATIM_CANCEL_REASON_INSTRUMENT_AMENDED = 21,
     SERIATIM_CANCEL_REASON_EXECUTED = 22,
+    SERIATIM_CANCEL_REASON_INSUFFICIENT_FUNDS = 23,
     SERIATIM_CANCEL_REASON_NULL_VAL = 255,
 };
 #ifndef __cplusplus
@@ -466,7 +484,8 @@ typedef struct SeriatimCommand {
 } SeriatimCommand;
 
 // An event as a row. Fields that do not apply to the kind are 0, and some kinds reuse fields, as noted. For the
-// attributes of an extended order, which are all positive, 0 means absent.
+// attributes of an extended order, which are all positive, 0 means absent. A funded fill or bust keeps its
+// [`fees`](EventRow::fees) in `account`, `template`, `ord_type` and `time_in_force`.
 typedef struct SeriatimEvent {
     // Seq of the causing command; 0 from a standalone engine.
     uint64_t seq;
@@ -528,6 +547,18 @@ typedef struct SeriatimEvent {
     // Zero.
     uint8_t reserved[1];
 } SeriatimEvent;
+
+// The fee of a funded fill, or the one that a bust reverses. It is in the quote asset, and negative for a rebate.
+typedef struct SeriatimFee {
+    // The low half of a 128-bit count of the asset's smallest unit.
+    uint64_t units_low;
+    // The high half, with the sign.
+    int64_t units_high;
+    // Number of decimals of the asset.
+    uint8_t decimals;
+    // The exact fee in whole assets, such as "-0.25". It ends with NUL.
+    char text[47];
+} SeriatimFee;
 
 // The details of a failure. Fields that do not apply are 0.
 typedef struct SeriatimError {
@@ -650,6 +681,9 @@ SeriatimStatus seriatim_free(struct SeriatimClient *client);
 
 // Returns the trade id of a fill or a bust; otherwise 0.
 uint64_t seriatim_trade_id(const struct SeriatimEvent *event);
+
+// Writes the fee of a funded fill or bust to `*fee`. Returns false, and writes nothing, for other events and for NULL.
+bool seriatim_fee(const struct SeriatimEvent *event, struct SeriatimFee *fee);
 
 // Returns the settings for a new session on a node of this machine.
 struct SeriatimConfig seriatim_default_config(void);

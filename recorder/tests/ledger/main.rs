@@ -2,6 +2,7 @@
 
 mod holdings;
 
+use engine::fees::FillFees;
 use engine::index::Secret;
 use engine::order_state::Order;
 use engine::rows::EventRow;
@@ -148,4 +149,15 @@ fn a_ledger_is_comparable_with_that_of_a_release_without_holdings() {
     };
     assert_eq!(comparable(Holdings::default().encode(), 1), comparable(Vec::new(), 1));
     assert_ne!(comparable(Vec::new(), 2), comparable(Vec::new(), 1));
+}
+
+#[test]
+fn fee_terms_are_not_the_account_of_an_unknown_order() {
+    let [unfunded, funded] = [FillFees::NONE, FillFees::new(2_500, -100, 1, 0, 2)].map(|fees| {
+        let rows = [trade(event(filled_codec::SBE_TEMPLATE_ID, 1, 2, 1, 12), 1, (1, 11), 4).with_fees(fees)];
+        let mut ledger = named_ledger();
+        ledger.apply(Record { rows: &rows, eventless: &[], commands: &[], epoch: 1 }, None);
+        ledger.encode(true)
+    });
+    assert_eq!(funded, unfunded);
 }

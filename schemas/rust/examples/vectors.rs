@@ -325,10 +325,6 @@ fn events() -> Vec<Vector> {
             instrument: 7, price: 5_859_400, volume: 1_000,
         }),
         vector!(administered_codec::Administered, AdministeredEncoder, AdministeredDecoder, { ref_template: 61, id: 7 }),
-        vector!(trade_busted_codec::TradeBusted, TradeBustedEncoder, TradeBustedDecoder, {
-            trade_id: 8, order_id: 3, cl_ord_id: 11, last_px: 5_859_400, last_qty: 60, instrument: 7, side: Side::Sell,
-            fee_low: u64::MAX - 4, fee_high: -1, fee_exponent: -8, fee_terms: 1_u64 << 46,
-        }),
         vector!(events_missed_codec::EventsMissed, EventsMissedEncoder, EventsMissedDecoder, {
             count: 12_u64, reason: MissedReason::NoRecorder,
         }),

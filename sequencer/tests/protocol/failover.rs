@@ -4,6 +4,8 @@ use crate::drop_copies::drop_copy;
 use crate::egress_harness::{EgressHarness, RecordingOutboxes};
 use crate::harness::{TestSequencer, command, instrument, new_order, sell_order};
 use crate::timed_work::cancel_on;
+use engine::message;
+use engine::rows::EventRow;
 use messages::cancel_on::CancelOn;
 use messages::durability::Durability::{self, Fsync, Quorum};
 use sequencer::client::egress_frames::read_resend;
@@ -71,11 +73,33 @@ fn a_single_node_inherits_no_logon() {
     assert!(!harness.node.sequencer.has_inherited_logons() && !has_orders(&mut harness, claim));
 }
 
+/// Returns the commands that fund [`instrument`] with a taker fee of 1%, and the operator's wallets.
+fn funded_market() -> [[u8; 128]; 5] {
+    let (mut bodies, assets) = ([[0; 128]; 5], [[b'B'; 16], [b'Q'; 16]]);
+    for (index, asset) in assets.iter().enumerate() {
+        message!(define_asset_codec::DefineAssetEncoder, bodies[index], |it| it.asset(asset).decimals(2));
+        message!(deposit_codec::DepositEncoder, bodies[2 + index], |it| {
+            it.source(asset).number(1).asset(asset);
+            it.amount_encoder().low(1_000);
+        });
+    }
+    let terms = instrument();
+    bodies[4][..terms.len()].copy_from_slice(&terms); // both messages begin with the same fields
+    message!(define_funded_instrument_codec::DefineFundedInstrumentEncoder, bodies[4], |it| {
+        it.base_asset(&assets[0]).quote_asset(&assets[1]).taker_fee(10_000).fee_cap(10_000)
+    });
+    bodies
+}
+
 /// Lets two sessions trade, one of which subscribes to the other's drop copies. Returns the log, the subscriber's logon
 /// and the frames sent to the subscriber.
 fn trade_with_drop_copies() -> (Vec<Vec<u8>>, Logon, Vec<Vec<u8>>) {
     let mut harness = leader(TestSequencer::new(Quorum));
     let [source, subscriber] = [1, 2].map(|connection| harness.log_on(Claim::default(), connection));
+    let operator = harness.log_on(Claim::default(), 3);
+    for (number, body) in (1..).zip(funded_market()) {
+        harness.send(3, &command(operator, number, &body));
+    }
     harness.send(1, &command(source, 1, &instrument()));
     harness.send(2, &command(subscriber, 1, &drop_copy(source.session, true)));
     for round in 0..4 {
@@ -94,6 +118,8 @@ fn trade_with_drop_copies() -> (Vec<Vec<u8>>, Logon, Vec<Vec<u8>>) {
 #[test]
 fn a_resend_continues_the_old_leaders_stream_and_flags_missing_drop_copies() {
     let (log, logon, frames) = trade_with_drop_copies();
+    let fees = frames.iter().filter_map(|frame| EventRow::from_body(&frame[48..])?.fee());
+    assert!(fees.map(|fee| fee.units).eq([10; 4]), "the subscriber's own fills");
     let mut outcomes = std::collections::BTreeSet::new();
     for capacity in [1, 2, 7, 30, 1_000] {
         let (mut replica, mut recent) = (Replica::default(), RecentEvents::after(0, capacity));

@@ -2,6 +2,7 @@
 
 mod addressing;
 mod echo;
+mod fees;
 mod harness;
 mod instructions;
 mod log;

@@ -10,6 +10,10 @@ const AMOUNT: (u64, i64, i8) = (u64::MAX, 5, -18);
 
 pub fn funds() -> Vec<Vector> {
     vec![
+        vector!(trade_busted_codec::TradeBusted, TradeBustedEncoder, TradeBustedDecoder, {
+            trade_id: 8, order_id: 3, cl_ord_id: 11, last_px: 5_859_400, last_qty: 60, instrument: 7, side: Side::Sell,
+            fee_low: u64::MAX - 4, fee_high: -1, fee_exponent: -8, fee_terms: 1_u64 << 46,
+        }),
         vector!(define_asset_codec::DefineAsset, DefineAssetEncoder, DefineAssetDecoder, { asset: BTC, decimals: 8 }),
         instrument_vector!(
             define_funded_instrument_codec::DefineFundedInstrument, DefineFundedInstrumentEncoder,
