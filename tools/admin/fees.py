@@ -32,18 +32,20 @@ instrument_argument = click.argument("instrument", type=InstrumentName(), requir
 command = click.Group("fees", help="Set the fee rates of instruments and owners.")
 
 
-def funding_from(options: dict[str, Any]) -> Funding | None:
-    """The value of `funding_options`; None if none is given."""
+def funding_from(options: dict[str, Any]) -> dict[str, Any]:
+    """The `funding_options` that are given."""
     given = {name: value for name, value in options.items() if value is not None}
     if given and not {"base", "quote"} <= given.keys():
         raise click.UsageError("an instrument with a funds check or fees needs both --base and --quote.")
-    return Funding(**given) if given else None
+    return given
 
 
-def define_funded(terms: Instrument, funding: Funding, config: ClientConfig, as_json: bool) -> None:
-    """Send a funded instrument's definition."""
-    funds = optional_funds(config) if funding.fee_cap is None else None
-    execute(config, funding.command(terms, funds and funding_of(funds, terms.id)), as_json)
+def define_funded(terms: Instrument, given: dict[str, Any], config: ClientConfig, as_json: bool) -> None:
+    """Send a funded instrument's definition. Omitted rates stay, if a recorder supplies them."""
+    funding, funds = Funding(**given), optional_funds(config)
+    if current := funds and funding_of(funds, terms.id):
+        funding = Funding(**{"maker_fee": current.maker_fee, "taker_fee": current.taker_fee} | given)
+    execute(config, funding.command(terms, current), as_json)
 
 
 @command.command("set", short_help="Set an instrument's or an owner's rates.", epilog=OWNER_HELP)

@@ -219,6 +219,7 @@ def test_own_rates_apply_and_a_bust_reports_the_deficits_that_it_leaves(venue: F
     line = f"instrument define 50 X --tick-size 1 --lot-size 1 --base USD --quote {asset}"
     venue.run(f"{line} --fee-cap 5%")
     assert "cap 5%" in venue.run(f"{line} --taker-fee 2%")["text"][1]
+    assert "taker 2%" in venue.run(f"{line} --fee-cap 5%")["text"][1]
     venue.run("fees set X --owner key:app --maker-fee -1% --taker-fee 0", "control")
     venue.run("fees set --owner bob --maker-fee 0 --taker-fee 0")
     venue.run("fees clear --owner bob")
