@@ -33,6 +33,12 @@ pub fn with_funds(seed: u64, steps: Vec<Step>) -> Vec<Step> {
     }
     let mut funded = Vec::from_iter(setup.into_iter().map(|command| Step::Command(9, Command::Funds(command))));
     for mut step in steps {
+        // Bursts of day orders would take most of the steps, and hold all funds without trading.
+        let is_day_order =
+            matches!(step, Step::Command(_, Command::New(order)) if order.time_in_force == TimeInForce::Day);
+        if is_day_order && treasury.random.below(30) > 0 {
+            continue;
+        }
         if let Step::Command(_, command) = &mut step {
             treasury.adapt(command);
         }
@@ -43,7 +49,14 @@ pub fn with_funds(seed: u64, steps: Vec<Step>) -> Vec<Step> {
                 let trade_id = 1 + treasury.random.below(20);
                 funded.push(Step::Command(9, Command::BustTrade(BustTrade { trade_id })));
             }
-            4..=15 => funded.push(Step::Command(9, Command::Funds(treasury.command()))),
+            4 | 5 => funded.extend(
+                [
+                    Command::SetHalt(SetHalt { instrument: None, on: Some(false) }),
+                    Command::SetPhase(SetPhase { instrument: None, phase: TradingPhase::Continuous }),
+                ]
+                .map(|command| Step::Command(9, command)),
+            ),
+            6..=16 => funded.push(Step::Command(9, Command::Funds(treasury.command()))),
             _ => {}
         }
     }

@@ -205,8 +205,7 @@ fn fuzz(seed: u64, is_funded: bool) -> usize {
     let logic_version = random.choose(&[LOGIC_VERSION, LOGIC_VERSION, LOGIC_VERSION, 4, 3, 2, 1]);
     let logic_version = if is_funded { LOGIC_VERSION } else { logic_version };
     let mut checked = CheckedEngine::new(random.choose(&[ORDERS_MAX, ORDERS_MAX, 30]), logic_version);
-    let steps = steps(seed, STEPS);
-    let steps = if is_funded { funded_steps::with_funds(seed, steps) } else { steps };
+    let steps = if is_funded { funded_steps::with_funds(seed, steps(seed, 5 * STEPS)) } else { steps(seed, STEPS) };
     let kinds = one_of_each(&steps);
     for (index, step) in steps.iter().enumerate() {
         // A corrupt definition must not take the place of the first assets and instruments.
@@ -261,5 +260,5 @@ fn any_input_gets_a_valid_response() {
 fn no_input_creates_or_overdraws_funds() {
     let trades: usize = seeds().map(|seed| fuzz(seed, true)).sum();
     println!("{trades} funded trades");
-    assert!(trades >= seeds().count() - 1, "the workload must trade");
+    assert!(trades >= 5 * (seeds().count() - 1), "the workload must trade");
 }
