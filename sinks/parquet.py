@@ -34,6 +34,8 @@ from seriatim.sinks.store import START, Baseline, Checkpoint, StoreUnavailable
 INSTRUMENTS, FORMAT_1_INSTRUMENTS = "instruments", "instruments.parquet"
 AMOUNT = pa.decimal128(DIGITS, 18)
 """Holds every amount of every asset."""
+COUNT_DIGITS = 19
+"""Digits of a 64-bit number of ticks or lots."""
 FIRST_PAUSE_S = 1.0
 PAUSE_GROWTH = 1.25
 INTERVAL_S = 600
@@ -205,9 +207,13 @@ class ParquetStore(Closeable):
 
     def _decimal_column(self, counts: np.ndarray, size: Decimal, symbol: str) -> pa.Array:
         decimals = self._directory.manifest["decimals"]
+        factor = pa.scalar(Decimal(f"{size:f}"))
+        # Arrow refuses a product whose type has too many digits, and its cast can overflow without an error.
+        is_narrow = COUNT_DIGITS + factor.type.precision + max(1, decimals - factor.type.scale) <= DIGITS
+        count_type = pa.decimal128(COUNT_DIGITS, 0) if is_narrow else pa.decimal256(COUNT_DIGITS, 0)
         try:
-            factors = pa.array(counts).cast(pa.decimal128(19, 0)), pa.scalar(Decimal(f"{size:f}"))
-            return pc.call_function("multiply", list(factors)).cast(pa.decimal128(DIGITS, decimals))
+            product = pc.call_function("multiply", [pa.array(counts).cast(count_type), factor])
+            return product.cast(pa.decimal128(DIGITS, decimals))
         except pa.ArrowInvalid as error:
             raise ConfigError(
                 f"{symbol} trades in increments of {size:f}, but {self._folder} stores only {decimals} decimals in "

@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from decimal import Decimal
 from pathlib import Path
 
 import duckdb
@@ -14,14 +15,16 @@ import pyarrow.dataset
 import pyarrow.parquet as pq
 import pytest
 
-from seriatim.engine import EventKind
+from seriatim.engine import EventKind, Instrument, NewOrder, Side
 from seriatim.errors import ConfigError
 from seriatim.recorder.event_log import Events
 from seriatim.sinks import parquet_files
 from seriatim.sinks.parquet import ParquetStore
 from seriatim.sinks.store import Checkpoint, StoreUnavailable
 from tests.bus.faults.test_full_disk import on_a_small_disk
+from tests.dataset.written_venue import OPERATOR
 from tests.sinks.conftest import SYMBOLS
+from tests.sinks.funded_venue import FundedVenue
 from tests.sinks.store_readers import ParquetReader, events_of, expected_contents, write, write_batch
 
 BEGINNING = Checkpoint(1, 0)
@@ -272,6 +275,27 @@ def test_decimals_must_fit_the_prices_and_cannot_change(log: Path, tmp_path: Pat
     store.arguments += ("--decimals", "9")
     with pytest.raises(ConfigError, match="has 12 decimals"):
         write(log, store)
+
+
+def stored_quantity(folder: Path, lot_size: str, lots: int) -> Decimal:
+    """Store one order with 18 decimals, and read its quantity back."""
+    venue, store = FundedVenue(folder), ParquetReader(folder / "tables")
+    with venue.day():
+        venue.send(OPERATOR, Instrument(9, "ELM", Decimal(1), Decimal(lot_size)))
+        venue.send(OPERATOR, NewOrder(10**9, 9, Side.BUY, lots, 1))
+    with ParquetStore(store.folder, "a journal", 18) as writer:
+        write_batch(writer, events_of(venue.record()))
+    return pq.ParquetFile(next(store.folder.glob("orders/*/*/9-*.parquet"))).read()["quantity"][0].as_py()
+
+
+@pytest.mark.parametrize("lot_size", ["1.000000000000000000", "1e18", "1e-18"])
+def test_a_size_may_have_any_number_of_digits(lot_size: str, tmp_path: Path):
+    assert stored_quantity(tmp_path, lot_size, 99) == 99 * Decimal(lot_size)
+
+
+def test_a_quantity_that_is_too_large_does_not_wrap_around(tmp_path: Path):
+    with pytest.raises(ConfigError, match="38 digits"):
+        stored_quantity(tmp_path, "1e9", 400_000_000_000)
 
 
 def test_a_directory_created_without_stop_prices_keeps_its_schema(log: Path, tmp_path: Path):
