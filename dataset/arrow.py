@@ -3,6 +3,7 @@
 from collections.abc import Iterable
 from typing import Any
 
+from seriatim.engine.state.limits import ASSET_DECIMALS_MAX
 from seriatim.errors import ConfigError
 
 try:
@@ -12,8 +13,8 @@ except ImportError as error:
 
 DIGITS = 38
 """Total precision of a decimal column: the most that DuckDB, Polars and Parquet readers support."""
-AMOUNT_DECIMALS = 18
-"""Decimal places of an amount: those of the finest asset."""
+AMOUNT = pa.decimal128(DIGITS, ASSET_DECIMALS_MAX)
+"""The column type that holds an amount of any asset."""
 
 Exported = tuple[int, Any, list[tuple[str, int, list[tuple[int, int]]]]]
 """A native batch: (row count, memory, columns). Each column is (name, null count, [(buffer offset, size)])."""
@@ -28,7 +29,7 @@ def schema_of(columns: Iterable[tuple[str, str]], decimals: int) -> pa.Schema:
         "i64": pa.int64(),
         "time": pa.timestamp("ns", "UTC"),
         "decimal": pa.decimal128(DIGITS, decimals),
-        "amount": pa.decimal128(DIGITS, AMOUNT_DECIMALS),
+        "amount": AMOUNT,
         "text": pa.string(),
         "bytes": pa.binary(),
     }

@@ -8,14 +8,13 @@ from itertools import chain
 from seriatim._core.comparison import Omission
 from seriatim.dataset.source import JournalRange
 from seriatim.errors import InvalidMoment
-from seriatim.journal.format.block import crc32c
+from seriatim.journal.format.block import SBE_HEADER_BYTES, crc32c
 from seriatim.journal.format.run import Run
 from seriatim.recorder.follow.commands import Commands
 from seriatim.schemas import Deposit, Logoff, SettleWithdrawal, Transfer, Withdraw
 from seriatim.sequencer.recovery.snapshot_file import R
 from seriatim.sequencer.replica import Replica, Skip
 
-SBE_HEADER_BYTES = 8
 REFUSED_IF_ZERO = {
     Deposit: Deposit.amount,
     Withdraw: Withdraw.amount,
@@ -30,11 +29,11 @@ class RangeWithOmission(JournalRange):
     InvalidMoment unless a client sent that command to the engine.
     """
 
-    _refusal: tuple[int, int, int] | None = None
-
     def __init__(self, base: JournalRange, seq: int) -> None:
         vars(self).update(vars(base))
-        self._base, self._refusal = base, None
+        self._base = base
+        self._refusal: tuple[int, int, int] | None = None
+        """For a transfer: its seq, and the offset and size of the field to set to 0."""
         self._skip, kind = _skip_of(base, seq)
         if (field := REFUSED_IF_ZERO.get(kind)) is not None:
             self._refusal = seq, SBE_HEADER_BYTES + field.offset, field.type.size

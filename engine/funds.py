@@ -16,6 +16,8 @@ FEES_OWNER = "venue fees"
 """The owner that receives fees and pays rebates."""
 EXTERNAL_OWNER = "venue external"
 """The other side of deposits and withdrawals. Its total is minus the asset's supply."""
+TENANT_PREFIX = "t "
+"""The start of every `tenant_owner`. No user name has a space."""
 
 _LABEL_BYTES = 64
 _BASE64URL = string.ascii_uppercase + string.ascii_lowercase + string.digits + "-_"
@@ -73,7 +75,7 @@ def tenant_owner(label: str, user: str = "") -> str:
     if not (isinstance(label, str) and label.isprintable() and 0 < len(label.encode()) <= _LABEL_BYTES):
         raise FieldOutOfRangeError("label", label, f"one line of 1 to {_LABEL_BYTES} bytes in UTF-8")
     digest = hashlib.sha256(user_name(user) + label.encode().ljust(_LABEL_BYTES, b"\0")).digest()
-    return "t " + "".join(_BASE64URL[byte % 64] for byte in digest[:14])
+    return TENANT_PREFIX + "".join(_BASE64URL[byte % 64] for byte in digest[:14])
 
 
 def effective_fees(funds: Funds, owner: str, instrument: int) -> tuple[Decimal, Decimal] | None:

@@ -19,7 +19,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from seriatim._common.closeable import Closeable
-from seriatim.dataset.arrow import DIGITS
+from seriatim.dataset.arrow import AMOUNT, DIGITS
 from seriatim.dataset.tables import DECIMALS
 from seriatim.engine import Instrument, instrument_of
 from seriatim.engine.terms import retirements
@@ -32,8 +32,6 @@ from seriatim.sinks.parquet_names import names_of
 from seriatim.sinks.store import START, Baseline, Checkpoint, StoreUnavailable
 
 INSTRUMENTS, FORMAT_1_INSTRUMENTS = "instruments", "instruments.parquet"
-AMOUNT = pa.decimal128(DIGITS, 18)
-"""Holds every amount of every asset."""
 COUNT_DIGITS = 19
 """Digits of a 64-bit number of ticks or lots."""
 FIRST_PAUSE_S = 1.0

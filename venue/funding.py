@@ -8,12 +8,11 @@ from seriatim.client._funds import query_funds
 from seriatim.config import IPC, ClientConfig
 from seriatim.engine import Asset, FundedInstrument, Funds, Instrument
 from seriatim.engine.amounts import EXACT
+from seriatim.engine.state.limits import ASSET_DECIMALS_MAX, TICK_LOT_DIGITS_MAX
 from seriatim.errors import ConfigError, FollowRefused, NoAnswer
 from seriatim.metrics.counters import counts
-from seriatim.venue.values import DECIMALS_MAX, rate_text
+from seriatim.venue.values import rate_text
 
-STEP_DIGITS_MAX = 5
-"""Significant digits of tick size × lot size that a fill can carry."""
 OPTIONAL_TIMEOUT_S = 2.0
 
 
@@ -88,9 +87,9 @@ def check_sizes(terms: Instrument, base: Asset, quote: Asset) -> None:
             f"{Decimal(1).scaleb(-quote.decimals):f}, such as the lot size {larger_lot:f} or the tick size "
             f"{wider_tick:f}"
         )
-    if len(step.as_tuple().digits) > STEP_DIGITS_MAX:
-        raise ConfigError(f"tick size × lot size is {step:f}; it may have {STEP_DIGITS_MAX} significant digits")
+    if len(step.as_tuple().digits) > TICK_LOT_DIGITS_MAX:
+        raise ConfigError(f"tick size × lot size is {step:f}; it may have {TICK_LOT_DIGITS_MAX} significant digits")
 
 
 def _finer_asset(side: str, size: Decimal) -> str:
-    return f"a {side} asset with {decimals_of(size)} decimals, or " if decimals_of(size) <= DECIMALS_MAX else ""
+    return f"a {side} asset with {decimals_of(size)} decimals, or " if decimals_of(size) <= ASSET_DECIMALS_MAX else ""

@@ -9,9 +9,10 @@ import click
 from seriatim._common.validation import check_keys, named_tables
 from seriatim.auth.users import check_user_name
 from seriatim.engine import Asset, Instrument, SetFees
+from seriatim.engine.state.limits import ASSET_DECIMALS_MAX
 from seriatim.errors import ConfigError
 from seriatim.venue.funding import Funding, check_sizes
-from seriatim.venue.values import DECIMALS_MAX, Rate, Symbol
+from seriatim.venue.values import Rate, Symbol
 
 RATE_KEYS = "maker-fee", "taker-fee"
 FUNDING_KEYS = "base", "quote", *RATE_KEYS, "fee-cap"
@@ -27,8 +28,8 @@ def _read_asset(name: str, table: Mapping[str, Any]) -> Asset:
     if nested := next((key for key, value in table.items() if isinstance(value, dict)), None):
         raise ConfigError(f'{table_name} has a table {nested}; quote a name with a dot: [asset."{name}.{nested}"]')
     check_keys(table, ("decimals",), table_name)
-    if (decimals := str(table.get("decimals"))) not in map(str, range(DECIMALS_MAX + 1)):
-        raise ConfigError(f"{table_name} needs decimals: a whole number from 0 to {DECIMALS_MAX}")
+    if (decimals := str(table.get("decimals"))) not in map(str, range(ASSET_DECIMALS_MAX + 1)):
+        raise ConfigError(f"{table_name} needs decimals: a whole number from 0 to {ASSET_DECIMALS_MAX}")
     try:
         return Asset(Symbol().convert(name, None, None), int(decimals))
     except click.BadParameter as error:

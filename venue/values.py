@@ -7,14 +7,15 @@ from typing import Any
 import click
 
 from seriatim.engine import TradingPhase
+from seriatim.engine.amounts import from_millionths
+from seriatim.engine.state.limits import FEE_RATE_MAX
 
 INT64_MAX = 2**63 - 1
 """Upper bound of ticks, lots, values and nanoseconds."""
 DIGITS_MAX, EXPONENT_MIN, EXPONENT_MAX = 19, -128, 127
 """Digits and exponent range of the schema's decimals."""
 SYMBOL_LENGTH_MAX = 16
-DECIMALS_MAX = 18
-RATE_MAX, RATE_STEP = Decimal("0.1"), Decimal("0.000001")
+RATE_MAX, RATE_STEP = from_millionths(FEE_RATE_MAX), from_millionths(1)
 RATE = re.compile(r"([+-]?(?:[0-9]{1,9}(?:\.[0-9]{0,18})?|\.[0-9]{1,18}))\s*(%|bps?|)", re.IGNORECASE)
 
 

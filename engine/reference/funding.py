@@ -16,8 +16,8 @@ from seriatim.engine.state.limits import (
     ASSETS_MAX,
     FEE_RATE_MAX,
     OWNER_RATES_MAX,
-    TICK_VALUE_DIGITS_MAX,
-    TICK_VALUE_EXPONENT_MAX,
+    TICK_LOT_DIGITS_MAX,
+    TICK_LOT_EXPONENT_MAX,
 )
 from seriatim.engine.state.rejection import check
 from seriatim.engine.state.validation import is_trader_name, is_user_name
@@ -55,7 +55,7 @@ def check_funding(state: EngineState, terms: Instrument, funding: Funding) -> No
     lot, value = whole_units(terms, funds.assets[funding.base], funds.assets[funding.quote]) or (0, 0)
     check(0 < lot <= funds.maximum(funding.base) and value <= funds.maximum(funding.quote), RejectReason.INEXACT_SIZES)
     digits = len(str(value).rstrip("0"))
-    fits = digits <= TICK_VALUE_DIGITS_MAX and len(str(value)) - digits <= TICK_VALUE_EXPONENT_MAX
+    fits = digits <= TICK_LOT_DIGITS_MAX and len(str(value)) - digits <= TICK_LOT_EXPONENT_MAX
     check(fits, RejectReason.INEXACT_SIZES)
     check(are_valid_rates(funding.rates, funding.cap), RejectReason.INVALID_FEES)
 

@@ -3,7 +3,7 @@
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from seriatim.engine.state.limits import SUPPLY_UNITS_MAX, SUPPLY_WHOLE_MAX
+from seriatim.engine.state.limits import SUPPLY_MAX_UNITS, SUPPLY_MAX_WHOLE
 from seriatim.schemas import RejectReason
 
 
@@ -69,4 +69,4 @@ class FundsState:
 
     def maximum(self, asset: str) -> int:
         """Return the asset's maximum supply."""
-        return min(SUPPLY_UNITS_MAX, SUPPLY_WHOLE_MAX * 10 ** self.assets[asset])
+        return min(SUPPLY_MAX_UNITS, SUPPLY_MAX_WHOLE * 10 ** self.assets[asset])

@@ -46,16 +46,16 @@ PRICE_OFFSET_MAX = 50
 
 ASSETS_MAX = 4_096
 ASSET_DECIMALS_MAX = 18
-SUPPLY_UNITS_MAX = 10**32
-SUPPLY_WHOLE_MAX = 10**18
+SUPPLY_MAX_UNITS = 10**32
+SUPPLY_MAX_WHOLE = 10**18
 """An asset's supply is limited both in its smallest unit and in whole assets."""
 WALLETS_MAX = 2**20
 FEE_RATE_MAX = 100_000
 """The highest fee and the highest rebate, in millionths."""
 OWNER_RATES_MAX = 65_536
-TICK_VALUE_DIGITS_MAX = 5
+TICK_LOT_DIGITS_MAX = 5
 """Maximum number of significant digits of a funded instrument's tick × lot."""
-TICK_VALUE_EXPONENT_MAX = 31
+TICK_LOT_EXPONENT_MAX = 31
 SOURCES_MAX = 256
 TRANSFERS_RETAINED = 4_096
 """Number of each source's recent transfers whose result can be repeated."""

@@ -8,6 +8,7 @@ import click
 
 from seriatim.config import ClientConfig
 from seriatim.engine import Asset, Deposit, SettleWithdrawal, Transfer, Withdraw
+from seriatim.engine.state.limits import ASSET_DECIMALS_MAX
 from seriatim.tools.admin.execution import Action, plain, sends_command
 from seriatim.tools.admin.funds_report import funds_report, report_tables
 from seriatim.tools.admin.param_types import ID, Amount
@@ -16,7 +17,7 @@ from seriatim.tools.admin.wallet_owners import OWNER_HELP, WalletOwners, uncheck
 from seriatim.tools.options.param_types import Integer
 from seriatim.tools.options.shared import option, stacked
 from seriatim.tools.output.tables import console, print_line
-from seriatim.venue.values import DECIMALS_MAX, INT64_MAX, Symbol
+from seriatim.venue.values import INT64_MAX, Symbol
 
 NUMBER = Integer(1, INT64_MAX)
 HELP = f"""Deposit, withdraw and transfer funds, and show balances.
@@ -50,7 +51,9 @@ amount_parameters = stacked(
 
 @asset.command("define", short_help="Define an asset.")
 @click.argument("name", type=Symbol())
-@option("--decimals", type=Integer(0, DECIMALS_MAX), required=True, help="Decimals of its amounts. They never change.")
+@option(
+    "--decimals", type=Integer(0, ASSET_DECIMALS_MAX), required=True, help="Decimals of its amounts. They never change."
+)
 @sends_command
 def define_command(name: str, decimals: int) -> Asset:
     """Define an asset with a NAME of up to 16 characters. Repeating a definition changes nothing.

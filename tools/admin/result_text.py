@@ -31,6 +31,7 @@ from seriatim.engine import (
     Uncrossed,
     UserAction,
 )
+from seriatim.engine.funds import TENANT_PREFIX
 from seriatim.tools.admin.session_status import SessionStatus
 from seriatim.tools.admin.wallet_owners import exact_name
 from seriatim.tools.output.labels import utc
@@ -101,7 +102,7 @@ def funding(command: Asset | FundedInstrument | SetFees) -> Iterable[str]:
         return
     scope = "all instruments" if command.instrument is None else f"instrument {command.instrument}"
     if (owner := command.owner) is not None:
-        scope = f"{'that tenant' if owner.startswith('t ') else exact_name(owner)} in {scope}"
+        scope = f"{'that tenant' if owner.startswith(TENANT_PREFIX) else exact_name(owner)} in {scope}"
     yield f"fees of {scope}: {rates}"
 
 

@@ -12,6 +12,7 @@ from seriatim.client import Client
 from seriatim.client._admin import administer, command_name
 from seriatim.config import ClientConfig
 from seriatim.engine import Deposit, EventKind, Funds, SettleWithdrawal, Transfer, Withdraw
+from seriatim.engine.funds import TENANT_PREFIX
 from seriatim.engine.funds_commands import TransferCommand
 from seriatim.errors import CommandRejected, ConfigError, NoAnswer, SeriatimError
 from seriatim.schemas import RejectReason
@@ -42,7 +43,10 @@ def send_transfer(command: TransferCommand, unchecked: bool, config: ClientConfi
     owners = WalletOwners(config)
     typed = {field: getattr(command, field) for field in ("owner", "to_owner") if hasattr(command, field)}
     resolved = {field: owners.resolve(name, unchecked=unchecked) for field, name in typed.items()}
-    names = {owner: typed[field] if owner.startswith("t ") else exact_name(owner) for field, owner in resolved.items()}
+    names = {
+        owner: typed[field] if owner.startswith(TENANT_PREFIX) else exact_name(owner)
+        for field, owner in resolved.items()
+    }
     sender = _Sender(replace(command, **resolved), as_json)
     if is_automatic := command.number == NEXT:
         _check_amount(command, owners.funds)

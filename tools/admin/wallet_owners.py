@@ -18,7 +18,7 @@ from seriatim.cluster.access import ClusterAccess, cluster_file_of, open_cluster
 from seriatim.cluster.peer_service.protocol import PeerError
 from seriatim.config import IPC, ClientConfig
 from seriatim.engine import Funds, tenant_owner
-from seriatim.engine.funds import EXTERNAL_OWNER, FEES_OWNER
+from seriatim.engine.funds import EXTERNAL_OWNER, FEES_OWNER, TENANT_PREFIX
 from seriatim.errors import ConfigError, SeriatimError
 from seriatim.tools.options.shared import option
 
@@ -60,7 +60,7 @@ class WalletOwners:
             owner, is_listed = _only(name, map(_owner_of, clients)), any(client.is_listed for client in clients)
         elif name.startswith("tenant:"):
             return _only(name, (owner for owner, label in self._labels.items() if label == name))
-        elif name.startswith("t ") and len(name) == len(tenant_owner("any")):
+        elif name.startswith(TENANT_PREFIX) and len(name) == len(tenant_owner("any")):
             owner, is_listed = name, False
         else:
             owner, is_listed = name.removeprefix("user:"), False
@@ -81,7 +81,7 @@ class WalletOwners:
 
     def name_of(self, owner: str) -> str:
         """The name that `resolve` takes for an owner."""
-        return self._tenant_names.get(owner, owner) if owner.startswith("t ") else exact_name(owner)
+        return self._tenant_names.get(owner, owner) if owner.startswith(TENANT_PREFIX) else exact_name(owner)
 
     @cached_property
     def _recorded(self) -> set[str]:
