@@ -2,12 +2,12 @@
 
 import hashlib
 import string
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from decimal import Decimal
 
 from seriatim.engine.amounts import EXACT
-from seriatim.engine.commands import FundedInstrument
+from seriatim.engine.commands import FundedInstrument, Instrument
 from seriatim.engine.errors import FieldOutOfRangeError
 from seriatim.engine.funds_commands import Asset, SetFees, Withdraw
 from seriatim.engine.values import byte_view, user_name
@@ -78,16 +78,15 @@ def tenant_owner(label: str, user: str = "") -> str:
     return TENANT_PREFIX + "".join(_BASE64URL[byte % 64] for byte in digest[:14])
 
 
-def effective_fees(funds: Funds, owner: str, instrument: int) -> tuple[Decimal, Decimal] | None:
-    """Return an owner's maker and taker rate in an instrument, or None if that is not funded. At a trade, a rebate is
-    also limited to the taker's fee.
+def effective_fees(funds: Funds, owner: str) -> Iterator[tuple[Instrument, Decimal, Decimal]]:
+    """Yield each listed funded instrument with an owner's maker and taker rate. At a trade, a rebate is also limited to
+    the taker's fee.
     """
-    funded = next((each for each in funds.instruments if each.terms.id == instrument), None)
-    if funded is None:
-        return None
-    own = {entry.instrument: entry for entry in funds.fees if entry.owner == owner}
-    rates = own.get(instrument) or own.get(None) or funded
-    return min(rates.maker_fee or Decimal(0), funded.fee_cap), min(rates.taker_fee or Decimal(0), funded.fee_cap)
+    own, zero = {entry.instrument: entry for entry in funds.fees if entry.owner == owner}, Decimal(0)
+    for funded in funds.instruments:
+        if funded.terms.id not in funds.retired:
+            rates, cap = own.get(funded.terms.id) or own.get(None) or funded, funded.fee_cap
+            yield funded.terms, min(rates.maker_fee or zero, cap), min(rates.taker_fee or zero, cap)
 
 
 def read_funds(payload: bytes | bytearray | memoryview) -> Funds:

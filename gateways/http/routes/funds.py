@@ -1,7 +1,5 @@
 """Routes for the caller's balances and fee rates."""
 
-from collections.abc import Iterator
-
 from fastapi import APIRouter, Request, Response
 
 from seriatim.engine import Balance, Funds, tenant_owner
@@ -32,7 +30,7 @@ class FundsRoutes:
     async def fees(self, request: Request) -> Response:
         """List your own maker and taker rates in each instrument that has assets."""
         owner, funds = await self._read(request)
-        return JsonResponse(list(_fee_rates(funds, owner)))
+        return JsonResponse(_fee_rates(funds, owner))
 
     async def _read(self, request: Request) -> tuple[str, Funds]:
         """Return the engine's name of the caller's owner, and its funds."""
@@ -46,17 +44,11 @@ class FundsRoutes:
         return owner.user or tenant_owner(tenant, self._venue.config.user), funds
 
 
-def _fee_rates(funds: Funds, owner: str) -> Iterator[dict[str, str]]:
-    """This runs in the event loop, so instruments with equal rates share one computation."""
-    own, known = {entry.instrument: entry for entry in funds.fees}, dict[object, dict[str, str]]()
-    for it in sorted(funds.instruments, key=lambda it: it.terms.symbol):
-        entry = own.get(it.terms.id) or own.get(None)
-        if (key := (it.maker_fee, it.taker_fee, it.fee_cap, entry)) not in known:
-            rates = effective_fees(Funds(instruments=(it,), fees=(entry,) if entry else ()), owner, it.terms.id)
-            assert rates is not None
-            known[key] = {"maker_fee": f"{rates[0]:f}", "taker_fee": f"{rates[1]:f}"}
-        if it.terms.id not in funds.retired:
-            yield {"instrument": it.terms.symbol, **known[key]}
+def _fee_rates(funds: Funds, owner: str) -> list[dict[str, str]]:
+    return [
+        {"instrument": terms.symbol, "maker_fee": f"{maker:f}", "taker_fee": f"{taker:f}"}
+        for terms, maker, taker in sorted(effective_fees(funds, owner), key=lambda rates: rates[0].symbol)
+    ]
 
 
 def _balance(balance: Balance) -> dict[str, str | int]:

@@ -34,8 +34,9 @@ def test_the_most_specific_rate_applies_up_to_the_cap(market):
     ]:
         market.accept(command)
         assert market.cross() == (fee, "0.00")
-        assert effective_fees(market.engine.funds(), "ann", 1) == (0, Decimal(fee) / 10)
-    assert effective_fees(market.engine.funds(), "ann", 2) is None
+        assert list(effective_fees(market.engine.funds(), "ann")) == [(MARKET.terms, 0, Decimal(fee) / 10)]
+    market.accept(DelistInstrument(1))
+    assert list(effective_fees(market.engine.funds(), "ann")) == []
 
 
 def test_a_tenant_does_not_inherit_its_users_rates(market):
