@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from seriatim.engine.amounts import amount_text, from_units
+from seriatim.engine.amounts import from_units
 from seriatim.schemas.schema import Message
 
 
@@ -22,4 +22,4 @@ def command_text(message: Message | bytes) -> str:
 
 
 def _text(low: int, high: int, exponent: int) -> str:
-    return amount_text(from_units(high << 64 | low, -exponent))
+    return f"{from_units(high << 64 | low, -exponent):f}"

@@ -30,11 +30,6 @@ def from_units(units: int, decimals: int) -> Decimal:
     return EXACT.scaleb(units, -decimals)
 
 
-def amount_text(amount: Decimal) -> str:
-    """Format an amount with all its decimals, and without an exponent."""
-    return f"{amount:f}"
-
-
 def amount_parts(field: str, amount: Decimal) -> tuple[int, int]:
     """Return the shortest mantissa and its exponent. Raises `FieldOutOfRangeError` unless they fit 128 and 8 bits."""
     exponent = int(EXACT.normalize(amount).as_tuple().exponent)

@@ -5,7 +5,6 @@ from decimal import Decimal
 from enum import Enum
 from typing import Any
 
-from seriatim.engine.amounts import amount_text
 from seriatim.engine.events import Event
 
 
@@ -23,5 +22,5 @@ def _value_text(value: Any) -> str:
     if is_dataclass(value):
         return "{" + _fields_text(value) + "}"
     if isinstance(value, Decimal):
-        return amount_text(value)
+        return f"{value:f}"
     return value.name if isinstance(value, Enum) else str(value)

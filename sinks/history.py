@@ -10,7 +10,7 @@ from enum import IntEnum
 import numpy as np
 
 from seriatim.engine import NO_PRICE, EventKind
-from seriatim.engine.amounts import EXACT, amount_text
+from seriatim.engine.amounts import EXACT
 from seriatim.engine.fill_fees import fee_column, is_funded
 from seriatim.schemas import CancelReason, Liquidity, OrdType, Side, TimeInForce
 
@@ -113,7 +113,7 @@ def fees(rows: np.ndarray) -> np.ndarray:
     are_busts = (rows["kind"][funded] == EventKind.TRADE_BUSTED).tolist()
     for party in (0, 1):
         charged = zip(fee_column(rows[funded], is_contra=party == 1), are_busts, strict=True)
-        texts[funded, party] = [amount_text(EXACT.minus(fee) if is_bust else fee) for fee, is_bust in charged]
+        texts[funded, party] = [f"{EXACT.minus(fee) if is_bust else fee:f}" for fee, is_bust in charged]
     return texts
 
 
