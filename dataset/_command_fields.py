@@ -1,8 +1,8 @@
 """A command's fields for people and for JSON. An `Amount`, which is three integers on the wire, becomes a decimal."""
 
+from decimal import Decimal
 from typing import Any
 
-from seriatim.engine.amounts import from_units
 from seriatim.schemas.schema import Message
 
 
@@ -22,4 +22,5 @@ def command_text(message: Message | bytes) -> str:
 
 
 def _text(low: int, high: int, exponent: int) -> str:
-    return f"{from_units(high << 64 | low, -exponent):f}"
+    # Not `from_units`: the journal tools must start without importing the engine.
+    return format(Decimal(f"{high << 64 | low}E{exponent}"), "f")

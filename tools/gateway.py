@@ -5,6 +5,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import click
 
@@ -19,7 +20,6 @@ from seriatim.gateways.fix.status import running
 from seriatim.gateways.grpc.settings import LISTEN as GRPC_LISTEN
 from seriatim.gateways.grpc.settings import GrpcConfig
 from seriatim.gateways.grpc.settings import read_config as read_grpc_config
-from seriatim.gateways.http.key_directory import KeyDirectory
 from seriatim.gateways.http.keys import ApiKey, Scope, hash_of, new_secret, toml_key
 from seriatim.gateways.http.settings import LISTEN as HTTP_LISTEN
 from seriatim.gateways.http.settings import MARKET_LISTEN, HttpConfig
@@ -34,6 +34,9 @@ from seriatim.venue.runtime.gateway_reload import serve_reloading
 from seriatim.venue.runtime.readiness import notify_ready, notifying_when
 from seriatim.venue.runtime.reload import Reloader
 from seriatim.venue.runtime.signals import stop_signals
+
+if TYPE_CHECKING:
+    from seriatim.gateways.http.key_directory import KeyDirectory
 
 log = Log("seriatim.gateway")
 
