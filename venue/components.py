@@ -13,7 +13,8 @@ from seriatim.venue.supervisor.process import SupervisedProcess
 log = Log("seriatim.up")
 
 SHOWN_WARNINGS = (
-    r"\S+ (warning|error): (a certificate |started on a backup|the restored venue |.*the journal's cluster)"
+    r"\S+ (warning|error): "
+    r"(a certificate |started on a backup|the restored venue |.*the journal's cluster|.* funds=)"
 )
 STOP_TIMEOUT_S = 30.0
 RESTART_DELAY_S = 2.0
@@ -53,7 +54,7 @@ class Component:
         emit(event, **details | {"component": self.name})
 
     def _show_warning(self, line: str) -> None:
-        """Print the warnings about certificates and restores from the component's log, which is otherwise hidden."""
+        """Print the warnings about certificates, restores and funds from the component's otherwise hidden log."""
         if re.match(SHOWN_WARNINGS, line):
             warn(f"{self.name}: {line}")
 
