@@ -93,6 +93,17 @@ def test_a_move_between_two_venues_survives_a_crash_after_each_step(guide: dict[
         assert (available(origin), available(target), funds(origin, "show")["withdrawals"]) == (170, 30, [])
 
 
+def test_catching_up_survives_a_crash_and_an_invalid_name_and_spans_sources(guide: dict[str, Any], tmp_path: Path):
+    stored = [
+        Deposit("bank", 1, "alice@example.com", "USD", 5),
+        Deposit("card", 1, "alice", "USD", 5),
+        Withdraw("bank", 2, "alice", "USD", 5),
+    ]
+    with running(tmp_path) as venue, client_of(venue) as client:
+        next(guide["catch_up"](client, stored))  # a crash loses this result
+        assert list(guide["catch_up"](client, stored)) == list(zip(stored, (False, True, True), strict=True))
+
+
 def test_a_retry_after_a_restart_from_a_snapshot_changes_nothing(tmp_path: Path):
     line = "deposit venue:operator 5 USD --source bank --number 1"
     with running(tmp_path) as venue:
@@ -113,13 +124,13 @@ def test_the_transfers_that_a_restore_has_lost_are_found_and_sent_again(guide: d
         funds(venue, "deposit alice 7 USD")
         before = funds(venue, "show")
         venue.stop()
-    output_of("journal", "restore", tmp_path / "copy", venue.journal, "--halt")
+    assert "transfers after seq" in output_of("journal", "restore", tmp_path / "copy", venue.journal, "--halt")
     with running(tmp_path) as venue, client_of(venue) as client:
         assert funds(venue, "show")["sources"] == [{"name": "bank", "last_number": 2, "restored_after": 2}]
         assert "above number 2" in output_of("admin", "funds", "show", "--aeron-dir", venue.aeron_dir)
         with pytest.raises(CommandRejected) as rejection:
             guide["send"](client, Deposit("bank", 5, "alice", "USD", 1))
         assert rejection.value.reason == RejectReason.TRANSFER_GAP
-        assert guide["catch_up"](client, "bank", stored) == {2: True, 3: True, 4: True}
+        assert dict(guide["catch_up"](client, stored)) == dict.fromkeys(stored[1:], True)
         assert funds(venue, "deposit alice 7 USD --number 1")["repeat"] is False
         assert funds(venue, "show") | {"sources": []} == before | {"sources": []}

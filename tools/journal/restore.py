@@ -144,6 +144,7 @@ def restore(
 def _replay(staging: Staging, key: bytes, cut_from: Path | None) -> RestoreResult:
     """Describe the staged journal. If it is `cut_from` a longer one, it skips that one's generations."""
     from seriatim.cluster.settings import inherited  # noqa: PLC0415 - loads the engine
+    from seriatim.engine.funds import read_funds  # noqa: PLC0415
     from seriatim.sequencer.recovery.generation import skip_discarded_generations, trading_counts  # noqa: PLC0415
     from seriatim.sequencer.recovery.replay import remaining_blocks, replay  # noqa: PLC0415
     from seriatim.sequencer.recovery.snapshot_store import restore_replica  # noqa: PLC0415
@@ -152,9 +153,15 @@ def _replay(staging: Staging, key: bytes, cut_from: Path | None) -> RestoreResul
         replay(remaining_blocks(reader), replica)
         state, counts = replica.state, trading_counts(replica.linked_listings())
         missing_key = inherited.missing_key_warning(staging.folder, inherited.sealed_settings(replica))
+        has_funds = bool(read_funds(replica.write_funds(owner="")).assets)
         if cut_from is not None and (last := last_stamp(cut_from)) is not None:
             skip_discarded_generations(reader.meta, replica, last.epoch, last.time_ns)
     warnings = [inherited.lost_revocations_warning(state.seq), *filter(None, [missing_key])]
+    if has_funds:
+        warnings.append(
+            f"deposits, withdrawals and transfers after seq {state.seq} are lost: before any new one or any trade, "
+            'follow "After a restore" in the guide "A funded market"'
+        )
     return RestoreResult(state.seq, state.time_ns, state.live_orders, *counts, warnings)
 
 
