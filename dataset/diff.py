@@ -45,9 +45,7 @@ _HEADLINES: dict[DifferenceKind, str] = {
 }
 
 
-class DifferingTrade(NamedTuple):
-    """A trade or trade bust that appears in only one log, with the ids from that log."""
-
+class _TradeItems(NamedTuple):
     seq: int
     time_ns: int
     trade_id: int
@@ -61,6 +59,13 @@ class DifferingTrade(NamedTuple):
     sell_session: int
     sell_cl_ord_id: int
     is_bust: bool
+
+
+class DifferingTrade(_TradeItems):
+    """A trade or trade bust that appears in only one log, with the ids from that log. The fees are attributes but not
+    items of the named tuple, because programs unpack it.
+    """
+
     buy_fee: Decimal | None = None
     sell_fee: Decimal | None = None
     """None if the trade was not funded. A bust has the fees that it returns."""
@@ -372,4 +377,7 @@ def _trade(row: EventValues, terms: Instrument) -> DifferingTrade:
     ids, event = (row.seq, row.time_ns, row.orig_cl_ord_id), client_event_of(row)
     assert isinstance(event, Filled | TradeBusted)
     fees = (event.fee, event.contra_fee) if row.side == Side.BUY else (event.contra_fee, event.fee)
-    return DifferingTrade(*ids, terms.symbol, *amounts, *buyer, *seller, is_bust, *fees)
+    trade = DifferingTrade(*ids, terms.symbol, *amounts, *buyer, *seller, is_bust)
+    if event.fee is not None:
+        trade.buy_fee, trade.sell_fee = fees
+    return trade

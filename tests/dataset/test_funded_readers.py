@@ -1,6 +1,7 @@
 """Diffs, dumps, reports, seals, playbacks and backtests of a journal with funds."""
 
 import json
+import pickle
 from dataclasses import replace
 from decimal import Decimal
 from pathlib import Path
@@ -106,6 +107,12 @@ def test_another_fee_makes_another_trade(journal: Journal):
     text = run("diff", journal, "--without", SEQ["fees"])
     assert "buy fee 250" in text
     assert "49750" in text
+
+
+def test_a_differing_trade_unpacks_as_in_the_previous_release(journal: Journal):
+    (trade,) = pickle.loads(pickle.dumps(journal.diff(journal.without(SEQ["fees"])).new))
+    assert (len(trade), trade[-1], trade.buy_fee) == (13, False, 250)
+    assert json.loads(run("diff", journal, "--without", SEQ["fees"], "--json"))["new"][0]["buy_fee"] == "250"
 
 
 def test_the_same_events_with_other_balances_are_a_difference(journal: Journal, tmp_path: Path):

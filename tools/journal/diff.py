@@ -191,7 +191,8 @@ def print_json(diff: "Diff", count: int | None) -> None:
     for name, log in (("gone", diff.a), ("new", diff.b)):
         print(f', "{name}": [', end="")
         for index, trade in enumerate(log.own_trades(count)):
-            sys.stdout.write(", " * (index > 0) + encode(trade._asdict()))
+            fees = {"buy_fee": trade.buy_fee, "sell_fee": trade.sell_fee}
+            sys.stdout.write(", " * (index > 0) + encode(trade._asdict() | fees))
         print("]", end="")
     print("}")
 
