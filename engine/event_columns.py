@@ -6,6 +6,7 @@ from typing import Any
 
 import numpy as np
 
+from seriatim.engine.amounts import EXACT
 from seriatim.engine.commands import NO_PRICE
 from seriatim.engine.events import EventKind
 from seriatim.engine.fill_fees import FEE_COLUMNS, fee_column, is_funded
@@ -108,10 +109,19 @@ def _split_reused(rows: np.ndarray) -> dict[str, np.ndarray]:
             column[of_kind] = rows[name][of_kind]
             columns[name][of_kind] = 0
     if (funded := is_funded(rows)).any():
-        columns["fee"], columns["contra_fee"] = fee_column(rows), fee_column(rows, is_contra=True)
+        columns["fee"] = _at_one_scale(fee_column(rows), funded)
+        columns["contra_fee"] = _at_one_scale(fee_column(rows, is_contra=True), funded)
         for name in FEE_COLUMNS:
             columns[name][funded] = 0
     return columns
+
+
+def _at_one_scale(fees: np.ndarray, funded: np.ndarray) -> np.ndarray:
+    """Give all fees the same number of decimals. DuckDB rounds a column to those of the rows that it samples."""
+    zero = EXACT.scaleb(0, min(fee.as_tuple().exponent for fee in fees[funded]))
+    scaled = np.full(fees.shape, zero, object)
+    scaled[funded] = [EXACT.quantize(fee, zero) for fee in fees[funded]]
+    return scaled
 
 
 def _enum_names(numbers: np.ndarray, kind: Iterable[Any], is_set: np.ndarray) -> np.ndarray:

@@ -5,6 +5,7 @@ from decimal import Decimal
 from fractions import Fraction
 
 import numpy as np
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -49,6 +50,13 @@ def test_columns_and_text_show_fees_and_not_their_terms():
     assert str(rows[0]).endswith("fee=0.000000000001499985 contra_fee=-0.000000000000099999")
     assert "fee" not in rows[2:].columns()
     assert "fee" not in str(rows[2:])
+
+
+def test_duckdb_does_not_round_the_fees_that_its_sample_of_a_data_frame_misses():
+    duckdb, pandas = pytest.importorskip("duckdb"), pytest.importorskip("pandas")
+    coarse, fine = rows_with(1, 0, decimals=2), rows_with(1, 0, decimals=10)
+    rows = np.concatenate([coarse[:1], fine[:1], fine[3:].repeat(5_000)]).view(EventArray)
+    assert duckdb.from_df(pandas.DataFrame(rows.columns())).sum("fee").fetchall() == [(Decimal("0.0100000001"),)]
 
 
 def test_an_older_peer_gets_a_copy_without_fee_terms_and_new_reasons():
