@@ -1,12 +1,12 @@
 """Exact amounts of assets, and fee rates. The thread's decimal context, which rounds at 28 digits, has no effect."""
 
 from contextlib import suppress
-from decimal import Context, Decimal, DecimalException, Inexact, InvalidOperation
+from decimal import ROUND_HALF_EVEN, Context, Decimal, DecimalException, Inexact, InvalidOperation
 from numbers import Integral
 
 from seriatim.engine.errors import FieldOutOfRangeError
 
-EXACT = Context(prec=80, Emin=-999, Emax=999, traps=[Inexact, InvalidOperation])
+EXACT = Context(prec=80, rounding=ROUND_HALF_EVEN, Emin=-999, Emax=999, traps=[Inexact, InvalidOperation])
 """A context that is precise enough for the product of two 128-bit integers, and raises instead of rounding."""
 RATE_DECIMALS = 6
 """Fee rates are whole millionths."""

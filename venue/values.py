@@ -7,7 +7,7 @@ from typing import Any
 import click
 
 from seriatim.engine import TradingPhase
-from seriatim.engine.amounts import from_millionths
+from seriatim.engine.amounts import EXACT, from_millionths
 from seriatim.engine.state.limits import FEE_RATE_MAX
 
 INT64_MAX = 2**63 - 1
@@ -71,14 +71,14 @@ class Rate(click.ParamType):
         match = RATE.fullmatch(value.strip().replace("\N{MINUS SIGN}", "-"))
         if match is None or (Decimal(match[1]) and not match[2]):
             self.fail(f'{value!r} is not a rate with its unit, such as "0.1%" or "10bp".', param, ctx)
-        rate = Decimal(match[1]).scaleb(-2 if match[2] == "%" else -4)
+        rate = Decimal(match[1]).scaleb(-2 if match[2] == "%" else -4, EXACT)
         if not self._lowest <= rate <= RATE_MAX:
             self.fail(f"{value!r} is not between {rate_text(self._lowest)} and {rate_text(RATE_MAX)}.", param, ctx)
-        if rate % RATE_STEP:
+        if EXACT.remainder(rate, RATE_STEP):
             self.fail(f"{value!r} is not a multiple of {rate_text(RATE_STEP)}.", param, ctx)
-        return rate.normalize() or Decimal(0)
+        return rate.normalize(EXACT) or Decimal(0)
 
 
 def rate_text(rate: Decimal) -> str:
     """A fraction in percent, as `Rate` reads it."""
-    return f"{rate.scaleb(2).normalize():f}%"
+    return f"{rate.scaleb(2, EXACT).normalize(EXACT):f}%"

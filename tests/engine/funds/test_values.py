@@ -1,8 +1,9 @@
 """The Python commands of funds accept only exact values, and the parser only valid bytes."""
 
 import pickle
+import runpy
 from dataclasses import replace
-from decimal import Decimal, localcontext
+from decimal import ROUND_FLOOR, Decimal, DefaultContext, localcontext
 
 import pytest
 
@@ -15,10 +16,12 @@ from seriatim.engine import (
     SettleWithdrawal,
     SnapshotError,
     Withdraw,
+    amounts,
     command_body,
     tenant_owner,
 )
 from seriatim.engine.funds import funds_of, read_funds
+from seriatim.venue.values import Rate, rate_text
 from tests.engine.differential import sections_of
 from tests.engine.funds.funded_harness import MARKET
 from tests.golden.reference_replica import tenant_name
@@ -60,6 +63,16 @@ def test_the_threads_decimal_context_changes_no_amount(market):
         assert market.cross(100, 1000) == ("12.34", "0.00")
         assert market.engine.funds().balances[1].available == Decimal("322.22")
         assert market.engine.funds().instruments[1] == funded
+
+
+def test_the_threads_decimal_context_changes_no_rate():
+    with localcontext(prec=2):
+        assert rate_text(Rate().convert("12.34bp", None, None)) == "0.1234%"
+
+
+def test_a_programs_default_rounding_makes_no_negative_zero(monkeypatch):
+    monkeypatch.setattr(DefaultContext, "rounding", ROUND_FLOOR)
+    assert str(runpy.run_path(amounts.__file__)["EXACT"].subtract(1, 1)) == "0"
 
 
 def test_funds_are_read_from_a_snapshot_and_pickle_and_a_truncated_payload_is_refused(market):
