@@ -37,13 +37,13 @@ class DifferingBalance(NamedTuple):
 
 def replica_funds(replica: Replica) -> Funds:
     """All funds, with the labels of the tenants."""
-    return replace(read_funds(replica.write_funds()), tenants=replica.owners())
+    return replace(read_funds(replica.write_funds()), owners=replica.owners())
 
 
 def wallet_balances(replica: Replica) -> list[WalletBalance]:
     """All wallets, by owner, account and asset."""
     funds = replica_funds(replica)
-    labels = {owner: label for owner, (_, label) in funds.tenants.items() if label}
+    labels = {owner: label for owner, (_, label) in funds.owners.items() if label}
     return sorted(
         WalletBalance(user_label(it.owner), labels.get(it.owner), it.account, it.asset, it.total, it.held, it.available)
         for it in funds.balances

@@ -66,8 +66,8 @@ class Funds:
     """The pending withdrawals."""
     retired: frozenset[int] = frozenset()
     """The ids of the funded instruments that were amended or delisted."""
-    tenants: Mapping[str, tuple[str, str]] = field(default_factory=dict, hash=False)
-    """The user and label of each tenant, by owner, unless from an engine. A recorder adds users, with no label."""
+    owners: Mapping[str, tuple[str, str]] = field(default_factory=dict, hash=False)
+    """The user and the tenant label of each known owner; a user's label is empty. An engine alone knows none."""
 
 
 def tenant_owner(label: str, user: str = "") -> str:

@@ -143,7 +143,7 @@ def funds_query(host: core.Host, session: int, all_owners: bool) -> Callable[[],
         if not host.has_recorder():
             raise NoRecorder(RECORDER_STOPPED)
         found = host.funds(session, all_owners, seq)
-        return found and replace(read_funds(found[0]), tenants=read_owners(found[1]))
+        return found and replace(read_funds(found[0]), owners=read_owners(found[1]))
 
     return query
 

@@ -39,7 +39,7 @@ def as_user(config: ClientConfig, user: str) -> ClientConfig:
 
 
 def owners(funds: Funds) -> set[str | None]:
-    return {each.owner for each in (*funds.balances, *funds.fees, *funds.withdrawals)} | set(funds.tenants)
+    return {each.owner for each in (*funds.balances, *funds.fees, *funds.withdrawals)} | set(funds.owners)
 
 
 @pytest.fixture
@@ -78,7 +78,7 @@ def test_a_gateway_sees_the_funds_of_the_owner_that_it_acts_for(venue: ClientCon
         assert owners(firm.funds()) == {TENANT}
     with Client(venue, session=firm.session) as operator:
         assert [each.owner for each in operator.balances()] == [TENANT]
-        assert operator.funds().tenants[TENANT] == ("gateway", "firm")
+        assert operator.funds().owners[TENANT] == ("gateway", "firm")
     with pytest.raises(FollowRefused):
         query_funds(config, on_behalf_of="venue fees")
 

@@ -87,7 +87,7 @@ def test_balances_wait_for_what_a_relaxed_node_has_acknowledged_to_another_clien
             treasury.call(Deposit("bank", number, "ann", "USD", Decimal(1)))
             assert wallets(trader.balances()) == {(0, "USD"): (number, 0)}
         assert treasury.balances() == ()
-        assert treasury.funds().tenants["ann"] == ("ann", "")
+        assert treasury.funds().owners["ann"] == ("ann", "")
         assert trader.funds().balances == trader.balances()
         venue.stop_recorder()
         with pytest.raises(NoRecorder):

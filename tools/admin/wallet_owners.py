@@ -85,12 +85,12 @@ class WalletOwners:
 
     @cached_property
     def _recorded(self) -> set[str]:
-        owners = {*self.funds.tenants, *(each.owner for each in (*self.funds.balances, *self.funds.fees))}
+        owners = {*self.funds.owners, *(each.owner for each in (*self.funds.balances, *self.funds.fees))}
         return {owner for owner in owners if owner and owner != EXTERNAL_OWNER}
 
     @cached_property
     def _labels(self) -> dict[str, str]:
-        return {owner: f"tenant:{label}" for owner, (_, label) in self.funds.tenants.items() if label}
+        return {owner: f"tenant:{label}" for owner, (_, label) in self.funds.owners.items() if label}
 
     @cached_property
     def _tenant_names(self) -> dict[str, str]:

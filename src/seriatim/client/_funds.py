@@ -62,4 +62,4 @@ def read_response(payload: bytes) -> Funds:
     """Decode the joined chunks of a response."""
     end = NAMES_LENGTH.size + NAMES_LENGTH.unpack_from(payload)[0]
     names = {owner: (user, label) for owner, (user, label) in json.loads(payload[NAMES_LENGTH.size : end]).items()}
-    return replace(read_funds(payload[end:]), tenants=names)
+    return replace(read_funds(payload[end:]), owners=names)
