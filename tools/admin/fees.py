@@ -9,6 +9,7 @@ import click
 
 from seriatim.config import ClientConfig
 from seriatim.engine import Instrument, SetFees
+from seriatim.errors import ConfigError
 from seriatim.tools.admin.execution import Action, execute, sends_command
 from seriatim.tools.admin.instrument_names import InstrumentName
 from seriatim.tools.admin.wallet_owners import OWNER_HELP, WalletOwners, unchecked_option
@@ -41,8 +42,10 @@ def funding_from(options: dict[str, Any]) -> dict[str, Any]:
 
 
 def define_funded(terms: Instrument, given: dict[str, Any], config: ClientConfig, as_json: bool) -> None:
-    """Send a funded instrument's definition. Omitted rates stay, if a recorder supplies them."""
+    """Send a funded instrument's definition. Omitted rates stay. Raises ConfigError if they are unknown."""
     funding, funds = Funding(**given), optional_funds(config)
+    if funds is None and not {"maker_fee", "taker_fee"} <= given.keys():
+        raise ConfigError("no recorder has the current rates; give both --maker-fee and --taker-fee")
     if current := funds and funding_of(funds, terms.id):
         funding = Funding(**{"maker_fee": current.maker_fee, "taker_fee": current.taker_fee} | given)
     execute(config, funding.command(terms, current), as_json)

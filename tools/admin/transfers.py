@@ -49,7 +49,7 @@ def send_transfer(command: TransferCommand, unchecked: bool, config: ClientConfi
     }
     sender = _Sender(replace(command, **resolved), as_json)
     if is_automatic := command.number == NEXT:
-        _check_amount(command, owners.funds)
+        _check_arguments(command, owners.funds)
         sender.command = replace(sender.command, number=_next_number(command.source, owners.funds))
     with operator_client(config) as client:
         sender.run(client, names.__getitem__, is_automatic=is_automatic)
@@ -117,9 +117,16 @@ def _next_number(source: str, funds: Funds) -> int:
     return last + 1
 
 
-def _check_amount(command: TransferCommand, funds: Funds) -> None:
+def _check_arguments(command: TransferCommand, funds: Funds) -> None:
     """Refuse a typing error before it consumes a number."""
-    if not isinstance(command, SettleWithdrawal):
+    if isinstance(command, SettleWithdrawal):
+        sources = [each.source for each in funds.withdrawals if each.number == command.withdrawal]
+        if sources and command.source not in sources:
+            raise ConfigError(
+                f"source {command.source} has no pending withdrawal {command.withdrawal}; did you mean "
+                f"--source {' or '.join(sources)}?"
+            )
+    else:
         asset = asset_named(command.asset, funds.assets)
         if decimals_of(command.amount) > asset.decimals:
             raise ConfigError(f"{asset.name} has {asset.decimals} decimals; round {command.amount:f}")

@@ -132,6 +132,7 @@ def print_loss(result: dict[str, Any]) -> None:
 def print_next_steps(result: dict[str, Any], file: Path) -> None:
     """Print what the recovery has done, and how to continue."""
     print(f"Opened generation {result['generation']}. Trading is halted until `seriatim admin halt --all --resume`.")
+    print('If the venue has funds, first follow "After a restore" in the guide "A funded market".')
     if result["halted_before"]:
         print(f"Already halted before the recovery: {', '.join(result['halted_before'])}.")
     cluster = load_cluster(file)

@@ -152,6 +152,12 @@ def test_no_other_role_moves_funds(venue: FundedVenue, user: str, other: str):
         assert rejection.value.reason == RejectReason.NOT_ALLOWED
 
 
+def test_unknown_rates_are_not_reset(venue: FundedVenue, monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.setattr("seriatim.venue.funding.OPTIONAL_TIMEOUT_S", 1e-6)
+    line = "instrument add BTC/USD --tick-size 0.01 --lot-size 0.00000001 --base BTC --quote USD --fee-cap 0.5%"
+    assert "--taker-fee" in error_of(*venue.words(line))
+
+
 def test_a_trader_sees_only_its_own_funds(venue: FundedVenue, asset: str):
     for owner in ("alice", "bob"):
         venue.run(f"funds deposit {owner} 1 {asset}")
@@ -168,6 +174,7 @@ def test_numbered_transfers_are_exact_and_repeat_without_effect(venue: FundedVen
             assert venue.run(f"funds {line} --source wire --number {number}", "bank")["repeat"] is is_repeat
     assert "99,999,999,999,985.999999999999999999" in output_of(*venue.words("funds show carol"))
     assert [each["number"] for each in venue.run("funds show carol")["withdrawals"]] == [6]
+    assert "--source wire?" in error_of(*venue.words("funds settle 6 paid"))
     reused = run_main(*venue.words(f"funds deposit carol 1 {asset} --source wire --number 1 --json"))
     assert (reused.returncode, json.loads(reused.stdout)["reason"]) == (1, "TRANSFER_NUMBER_REUSED")
 
