@@ -1,5 +1,6 @@
 """Diffs, dumps, reports, seals, playbacks and backtests of a journal with funds."""
 
+import asyncio
 import json
 import pickle
 from dataclasses import replace
@@ -141,10 +142,15 @@ def test_an_omitted_transfer_uses_up_its_number(journal: Journal, omitted: str, 
 def test_a_backtest_repeats_the_trades_and_needs_no_funds(journal: Journal):
     async def buy() -> None:
         async with AsyncClient() as client:
-            assert not await client.balances()
-            await client.call(NewOrder(1, 1, Side.BUY, 1, 10_000))
+            try:
+                await client.call(NewOrder(1, 1, Side.BUY, 1, 10_000))
+                await asyncio.Future()  # cancelled at the end of the recording, which is shorter than a query
+            finally:
+                balances.append(await client.balances())
 
+    balances = []
     result = backtest(journal, buy)
+    assert balances == [()]
     assert sorted(row["quantity"] for row in rows_of(result.journal.trades)) == [Decimal("0.001"), Decimal("0.01")]
     assert not rows_of(result.journal.postings)
 

@@ -31,7 +31,7 @@ from seriatim.recorder.event_log import EventLog, examine
 from seriatim.recorder.event_log.checkpoints import payload_of, session_checkpoint
 from seriatim.recorder.event_log.layout import checkpoint_key, entry_of, segments
 from seriatim.recorder.event_log.reader import SEQ_MAX
-from seriatim.recorder.replay import checkpoint_source, service
+from seriatim.recorder.replay import response, service
 from seriatim.recorder.replay import session as replay_session
 from seriatim.recorder.venue_state import venue_state
 from seriatim.schemas import CancelOrder, Challenge, Roles, Side, decode
@@ -409,7 +409,7 @@ def test_a_query_that_is_repeated_after_a_corrupt_chunk_returns_each_chunk_once(
         client.poll()
         wait_for(lambda: query_checkpoint(config, client.session, SEQ_MAX).last_event == client.last_event.number)
         intact = query_checkpoint(config, client.session, SEQ_MAX)
-        monkeypatch.setattr(checkpoint_source, "crc32c", lambda *data: crc32c(*data) ^ (errors.pop(0) if errors else 0))
+        monkeypatch.setattr(response, "crc32c", lambda *data: crc32c(*data) ^ (errors.pop(0) if errors else 0))
         assert query_checkpoint(config, client.session, SEQ_MAX) == intact
         assert errors == []
 

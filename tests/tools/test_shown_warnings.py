@@ -9,6 +9,7 @@ from seriatim.venue.components import Component
 from seriatim.venue.supervisor.process import SupervisedProcess
 
 
+@pytest.mark.system
 def test_a_gateways_warning_about_funds_is_shown(capsys: pytest.CaptureFixture[str]):
     events = {"event": "a slow client"}, {"event": STRANDED, "tenant": "http bot", "funds": "99 USD"}
     log = "\n".join(json.dumps({"timestamp": "now", "level": "warning", **event}) for event in events)
