@@ -47,7 +47,7 @@ def define_funded(terms: Instrument, given: dict[str, Any], config: ClientConfig
     if funds is None and not {"maker_fee", "taker_fee"} <= given.keys():
         raise ConfigError("no recorder has the current rates; give both --maker-fee and --taker-fee")
     if current := funds and funding_of(funds, terms.id):
-        funding = Funding(**{"maker_fee": current.maker_fee, "taker_fee": current.taker_fee} | given)
+        funding = replace(Funding(funding.base, funding.quote, current.maker_fee, current.taker_fee), **given)
     execute(config, funding.command(terms, current), as_json)
 
 
