@@ -1337,7 +1337,7 @@ class Filled(Message, schema=SCHEMA, template_id=42, block_length=79):
     fee_low = Field(UINT64, at=54, id=10491, since=7)  # the fee in the quote asset, split like an Amount
     fee_high = Field(INT64, at=62, id=10492, since=7)  # negative for a rebate
     fee_exponent = Field(INT8, at=70, id=10493, since=7)
-    fee_terms = Field(UINT64, at=71, id=10494, since=7)  # the fee's packed rate and scale; 0 if unfunded
+    fee_terms = Field(UINT64, at=71, id=10494, since=7)  # the fee's packed rate and scale; absent if unfunded
 
     def __init__(
         self,
@@ -1674,7 +1674,7 @@ class TradeBusted(Message, schema=SCHEMA, template_id=56, block_length=70):
     fee_low = Field(UINT64, at=45, id=10491, since=7)  # the fee that is returned, as in Filled
     fee_high = Field(INT64, at=53, id=10492, since=7)  # negative for a rebate
     fee_exponent = Field(INT8, at=61, id=10493, since=7)
-    fee_terms = Field(UINT64, at=62, id=10494, since=7)  # the fee's packed rate and scale; 0 if unfunded
+    fee_terms = Field(UINT64, at=62, id=10494, since=7)  # the fee's packed rate and scale; absent if unfunded
 
     def __init__(
         self,
