@@ -156,8 +156,7 @@ impl ReplicaHandle {
 
     fn owner_of(&self, py: Python<'_>, session: u32) -> PyResult<Option<UserName>> {
         self.read(py, |replica| {
-            let holder = replica.sessions().get(session).filter(|session| !session.expired)?.holder();
-            Some(holder.tenant.unwrap_or(holder.user))
+            Some(replica.sessions().get(session).filter(|session| !session.expired)?.wallet_owner())
         })
     }
 

@@ -59,6 +59,11 @@ impl Session {
         QuotaHolder { user: self.owner, tenant: self.tenant.as_ref().map(|tenant| tenant.name) }
     }
 
+    /// Returns the owner of the wallets that its new orders use.
+    pub fn wallet_owner(&self) -> UserName {
+        self.tenant.as_ref().map_or(self.owner, |tenant| tenant.name)
+    }
+
     /// Returns true if this is the session's next command under its current logon.
     #[inline]
     pub(crate) fn is_next(&self, command: &CommandFrame) -> bool {

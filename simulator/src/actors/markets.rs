@@ -1,7 +1,6 @@
 //! Sets up and administers the markets of a funded run. Like an operator, it reads their state from the committed log.
 
 use crate::actors::controls::{INSTRUMENTS, body, bust_trade, set_phase};
-use crate::checkers::funds::owner_of;
 use crate::environment::random::Random;
 use engine::command::{Asset, Decimal, FeeRates, FundedInstrument, FundsCommand, Instrument, SetFees, TradingPhase};
 use engine::funds::FEES_OWNER;
@@ -30,7 +29,7 @@ pub fn funded_account(random: &mut Random) -> u32 {
 
 /// Returns the owner of a random session, or occasionally that of the fees.
 pub fn any_owner(random: &mut Random, committed: &Replica) -> UserName {
-    let owners = Vec::from_iter(committed.sessions().iter().map(|(_, session)| owner_of(session)));
+    let owners = Vec::from_iter(committed.sessions().iter().map(|(_, session)| session.wallet_owner()));
     random.pick(&owners).filter(|_| !random.one_in(20)).unwrap_or(FEES_OWNER)
 }
 

@@ -8,12 +8,12 @@ mod transfers;
 use engine::command::{Command, FundsCommand, Side, WalletId};
 use engine::event::{Event, Fill, TradeBusted};
 use engine::funds::FEES_OWNER;
+use engine::limits::TRADES_KEPT;
 use engine::rows::EventRow;
 use engine::{Engine, LOGIC_VERSION, Recipient, UserName};
 use ledger::{Ledger, Name};
 use sequencer::log::frame::SequencedFrame;
 use sequencer::replica::Replica;
-use sequencer::session::table::Session;
 use std::collections::{BTreeMap, BTreeSet};
 use terms::{Terms, fee};
 pub use transfers::TRANSFER_TEMPLATES;
@@ -22,11 +22,6 @@ use transfers::TransferChecker;
 /// An audit visits every wallet and live order. Beyond this many, audits are spread out, so that the cost per frame
 /// stays constant.
 const AUDITED_PER_FRAME: u64 = 100;
-
-/// Returns the owner of the wallets that a session's new orders use.
-pub fn owner_of(session: &Session) -> UserName {
-    session.tenant.as_ref().map_or(session.owner, |tenant| tenant.name)
-}
 
 /// A fee's units and decimals.
 type Fee = Option<(i128, u8)>;
@@ -44,11 +39,11 @@ pub struct FundsChecker {
     terms: Terms,
     ledger: Ledger,
     transfers: TransferChecker,
-    /// The owner and account with which each funded order was entered, by order id.
+    /// The owner and account with which each live funded order was entered, by order id.
     orders: BTreeMap<u64, (UserName, u32)>,
     /// The sessions that may have live funded orders.
     sessions: BTreeSet<u32>,
-    /// By trade id.
+    /// The latest, by trade id. They include all that can be busted.
     settlements: BTreeMap<u64, Settlement>,
     unaudited_frames: u64,
     /// Audits since the caller last reset this.
@@ -121,7 +116,7 @@ impl FundsChecker {
 
     fn enter(&mut self, order_id: u64, instrument: u32, session: u32, account: u32, replica: &Replica) {
         if let (Some(_), Some(sender)) = (self.terms.market(instrument), replica.sessions().get(session)) {
-            self.orders.insert(order_id, (owner_of(sender), account));
+            self.orders.insert(order_id, (sender.wallet_owner(), account));
             self.sessions.insert(session);
         }
     }
@@ -152,6 +147,12 @@ impl FundsChecker {
         postings.iter().for_each(|&(wallet, units)| self.ledger.post(wallet, units));
         let fees = [taker_fee, maker_fee].map(|units| Some((units, market.quote_decimals)));
         self.settlements.insert(fill.trade_id, Settlement { postings, fees });
+        if self.settlements.len() > TRADES_KEPT {
+            self.settlements.pop_first();
+        }
+        for filled in [fill.taker, fill.maker].iter().filter(|party| party.leaves == 0) {
+            self.orders.remove(&filled.order_id);
+        }
         Ok(fees)
     }
 
