@@ -176,9 +176,14 @@ impl Engine {
         self.books.in_order().map(|book| self.books.terms(book))
     }
 
-    /// Returns true if the books are too large for the cache, so that [`Engine::prefetch`] pays off.
+    /// Returns true if the books or the wallets are too large for the cache, so that [`Engine::prefetch`] pays off.
     #[inline]
     pub fn should_prefetch(&self) -> bool {
+        self.has_large_books() || self.funds.should_prefetch()
+    }
+
+    #[inline]
+    pub(crate) fn has_large_books(&self) -> bool {
         self.books.orders.live() >= PREFETCH_ORDERS_MIN
     }
 

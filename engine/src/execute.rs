@@ -91,8 +91,16 @@ impl Engine {
 
     /// Prefetches for an upcoming command. Call it once per executed command, [`LOOKAHEAD`] commands ahead, with `None`
     /// past the end. It has no observable effect.
-    #[inline]
+    #[inline(always)]
     pub fn prefetch(&mut self, hint: Option<PrefetchHint>) {
+        if self.funds.should_prefetch() {
+            // The wallets also push the table of sessions out of the cache.
+            hint.inspect(|hint| self.users.prefetch(hint.session));
+            self.funds.prefetch_wallets(hint, |instrument| self.books.find(instrument));
+            if !self.has_large_books() {
+                return;
+            }
+        }
         self.prefetcher.push(&self.books, hint);
         self.funds.prefetch_holds(|| self.prefetcher.found_slots());
     }

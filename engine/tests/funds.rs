@@ -32,7 +32,11 @@ type Response = Result<(), RejectReason>;
 
 impl FundedEngine {
     fn new() -> Self {
-        let mut venue = Self { engine: Engine::new(), events: Vec::new() };
+        Self::of(Engine::new())
+    }
+
+    fn of(engine: Engine) -> Self {
+        let mut venue = Self { engine, events: Vec::new() };
         ["B", "Q"].into_iter().for_each(|asset| venue.define(asset).unwrap());
         let size = Decimal { mantissa: 1, exponent: 0 };
         let terms = Instrument { id: 1, symbol: name("BQ"), tick_size: size, lot_size: size };
@@ -114,6 +118,19 @@ fn funded_orders_allocate_nothing_once_warm() {
     };
     (0..3).for_each(&mut round);
     assert_eq!(allocator::count_allocations(|| (0..2_000).for_each(round)).1, 0);
+}
+
+#[test]
+fn holds_are_preallocated_also_if_the_first_asset_comes_later() {
+    let mut engine = Engine::new();
+    engine.preallocate(1_000).unwrap();
+    let (before_assets, mut after_assets) = (FundedEngine::of(engine), FundedEngine::new());
+    after_assets.engine.preallocate(1_000).unwrap();
+    let [before, after] = [before_assets, after_assets].map(|mut venue| {
+        venue.deposit(wallet(0, "Q"), 9).unwrap();
+        allocator::count_allocations(|| (0..1_000).for_each(|_| venue.order(0, Side::Buy, Some(1), 1).unwrap())).1
+    });
+    assert_eq!(before, after);
 }
 
 #[test]

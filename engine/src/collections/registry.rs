@@ -43,13 +43,25 @@ impl Registry {
         self.used - 1
     }
 
+    /// Prefetches for a later call of [`Registry::find`].
+    #[inline]
+    pub fn prefetch(&self, key: u64) {
+        prefetch::prefetch(&self.cells[self.home(key)]);
+    }
+
+    /// Returns the cell at which the search for a key starts.
+    #[inline]
+    fn home(&self, key: u64) -> usize {
+        // Fold both halves of the product, so that consecutive ids and ids that differ only in high bits spread evenly.
+        let product = u128::from(key ^ 0x243f_6a88_85a3_08d3) * 0x9e37_79b9_7f4a_7c15;
+        ((product >> 64) ^ product) as usize & (self.cells.len() - 1)
+    }
+
     /// Returns the cell that holds the key, or the free cell where it belongs.
     #[inline]
     fn cell_of(&self, key: u64) -> usize {
         let mask = self.cells.len() - 1;
-        // Fold both halves of the product, so that consecutive ids and ids that differ only in high bits spread evenly.
-        let product = u128::from(key ^ 0x243f_6a88_85a3_08d3) * 0x9e37_79b9_7f4a_7c15;
-        let mut position = ((product >> 64) ^ product) as usize & mask;
+        let mut position = self.home(key);
         while self.cells[position].index != FREE && self.cells[position].key != key {
             position = (position + 1) & mask;
         }

@@ -82,11 +82,11 @@ impl Command {
     /// Returns the prefetch hint for this command sent by `session`, if it addresses an order.
     #[inline]
     pub fn prefetch_hint(&self, session: u32) -> Option<PrefetchHint> {
-        let hint_for = |cl_ord_id| PrefetchHint { session, cl_ord_id, terms: None };
+        let hint_for = |cl_ord_id| PrefetchHint { session, cl_ord_id, terms: None, account: 0 };
         match self {
             Self::New(order) => {
                 let terms = Some((order.instrument, order.side, order.price.unwrap_or(0)));
-                Some(PrefetchHint { terms, ..hint_for(order.cl_ord_id) })
+                Some(PrefetchHint { terms, account: order.account, ..hint_for(order.cl_ord_id) })
             }
             Self::Cancel(cancel) => Some(hint_for(cancel.orig_cl_ord_id)),
             Self::Reduce(reduce) | Self::ReportExecution(reduce) => Some(hint_for(reduce.orig_cl_ord_id)),
@@ -317,6 +317,8 @@ pub struct PrefetchHint {
     pub cl_ord_id: u64,
     /// Instrument, side and price of a new order.
     pub terms: Option<(u32, Side, i64)>,
+    /// Account of a new order.
+    pub account: u32,
 }
 
 /// Returns the other side.

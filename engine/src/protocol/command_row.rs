@@ -12,6 +12,7 @@ use messages::{
     cancel_order_codec, mass_cancel_codec, message_header_codec::ENCODED_LENGTH, new_order_codec, reduce_order_codec,
     replace_order_codec,
 };
+use std::hint::select_unpredictable;
 
 impl CommandRow {
     /// Returns the row's prefetch hint.
@@ -20,8 +21,9 @@ impl CommandRow {
         let is_new = u16::from(self.kind) == new_order_codec::SBE_TEMPLATE_ID;
         PrefetchHint {
             session: self.session,
-            cl_ord_id: if is_new { self.cl_ord_id } else { self.orig_cl_ord_id },
-            terms: is_new.then(|| (self.instrument, Side::from(self.side), self.price)),
+            cl_ord_id: select_unpredictable(is_new, self.cl_ord_id, self.orig_cl_ord_id),
+            terms: select_unpredictable(is_new, Some((self.instrument, Side::from(self.side), self.price)), None),
+            account: self.account,
         }
     }
 

@@ -40,6 +40,10 @@ impl Engine {
         for wallet in &wallets {
             funds.open_wallet(wallet);
         }
+        if funds.reserved_slots > 0 {
+            // The outcome must not depend on memory. If this fails, the arrays grow on demand.
+            _ = funds.preallocate(funds.reserved_slots);
+        }
         Ok(())
     }
 

@@ -14,8 +14,8 @@ impl Engine {
         let factor = Hold::factor(taker.ladder, order.price);
         let is_market_buy = order.ord_type == OrdType::Market && order.side == Side::Buy;
         let size = if is_market_buy { self.books.cost(taker, self.time_ns) } else { Hold::size(factor, taker.leaves) };
-        let Taker { user, account, ladder, leaves, .. } = *taker;
-        self.funds.admit(&self.users, FundsCheck { user, account, ladder, leaves, factor, size })
+        let Taker { session, user, account, ladder, leaves, .. } = *taker;
+        self.funds.admit(&self.users, FundsCheck { session, user, account, ladder, leaves, factor, size })
     }
 
     /// Returns true if the triggered stop-market order in `slot` is a buy that its owner cannot pay for.

@@ -8,6 +8,7 @@ mod assets;
 mod holds;
 mod lookup;
 mod markets;
+mod prefetcher;
 mod rates;
 pub mod records;
 mod scales;
@@ -37,11 +38,14 @@ pub(crate) struct Funds {
     pub settlements: settlement::Settlements,
     /// By order slot. An entry is only meaningful while its slot has a funded order.
     holds: Vec<Hold>,
+    /// The number of holds to preallocate.
+    pub reserved_slots: usize,
     /// The funded order that is being entered or matched. Its amount is not held.
     pub taker: Hold,
     /// The lots for which that amount was computed; 0 if unknown.
     taker_lots: i64,
     cache: lookup::WalletCache,
+    prefetcher: prefetcher::WalletPrefetcher,
 }
 
 impl Funds {

@@ -97,6 +97,12 @@ impl Users {
         self.look_up(session)
     }
 
+    /// Prefetches for a later call of [`Users::of`].
+    #[inline]
+    pub fn prefetch(&self, session: u32) {
+        self.sessions.prefetch(session.into());
+    }
+
     #[cold]
     fn look_up(&self, session: u32) -> u32 {
         self.sessions.find(session.into()).map_or(OPERATOR_NUMBER, |index| self.owners[index as usize].1)

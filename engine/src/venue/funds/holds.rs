@@ -54,6 +54,7 @@ impl Hold {
 /// A new order as the funds check sees it.
 #[derive(Clone, Copy)]
 pub(crate) struct FundsCheck {
+    pub session: u32,
     pub user: u32,
     pub account: u32,
     pub ladder: u32,
@@ -78,11 +79,11 @@ impl Funds {
     /// Checks that a new order can pay, opens its wallets and makes it the taker.
     #[inline(always)]
     pub fn admit(&mut self, users: &Users, order: FundsCheck) -> Result<(), RejectReason> {
-        let FundsCheck { user, account, ladder, leaves, factor, size } = order;
+        let FundsCheck { ladder, leaves, factor, size, .. } = order;
         let Some(units) = self.markets[book_of(ladder)].scale(ladder).checked_units(size) else {
             return Err(RejectReason::InsufficientFunds);
         };
-        let wallets = self.order_wallets(users, user, account, ladder, units)?;
+        let wallets = self.order_wallets(users, order, units)?;
         (self.taker, self.taker_lots) = (Hold { units, factor, wallets }, leaves);
         check_available(units, self.wallets[self.taker.spent_wallet(ladder)].available())
     }
@@ -137,8 +138,9 @@ impl Funds {
         self.holds.resize(slot as usize + 1, Hold::default());
     }
 
-    /// Allocates and touches the memory for the holds of `slots` orders and for the settlements, if an asset exists.
+    /// Allocates and touches the memory for the holds of `slots` orders and for the settlements, once an asset exists.
     pub fn preallocate(&mut self, slots: usize) -> Result<(), TryReserveError> {
+        self.reserved_slots = slots;
         if !self.assets.is_empty() {
             self.holds.try_reserve(slots.saturating_sub(self.holds.len()))?;
             self.holds.resize(slots.max(self.holds.len()), Hold::default());

@@ -1,6 +1,6 @@
 //! Finds the two wallets of an order: in a cache, else by numbers, and by name only for the first order.
 
-use super::holds::check_available;
+use super::holds::{FundsCheck, check_available};
 use super::{Funds, is_trading_owner};
 use crate::collections::NONE;
 use crate::protocol::event::RejectReason;
@@ -9,6 +9,8 @@ use crate::venue::users::Users;
 
 /// Cache entries per wallet. Few enough collide that the branch on a hit is predictable.
 const ENTRIES_PER_WALLET: usize = 8;
+/// Leaves room for many sessions of few users.
+const ENTRIES_MIN: usize = 1 << 12;
 /// Beyond this size, a hit is no faster than the lookup by numbers.
 const ENTRIES_MAX: usize = 1 << 16;
 
@@ -32,15 +34,29 @@ pub(super) struct WalletCache {
 }
 
 impl WalletCache {
-    /// Users are numbered densely, so they stay neighbours and do not collide.
+    /// Unlike its user, a session is known without a lookup. Consecutive sessions stay neighbours and do not collide.
     #[inline(always)]
-    fn index(&self, Key { user, account, book }: Key) -> usize {
+    fn index(&self, session: u32, account: u32, book: u32) -> usize {
         let offset = account.wrapping_mul(0x9e37_79b9).wrapping_add(book.wrapping_mul(0x6a09_e667)) >> 16;
-        (user as usize + offset as usize) & self.entries.len().wrapping_sub(1)
+        (session as usize + offset as usize) & self.entries.len().wrapping_sub(1)
+    }
+
+    /// Prefetches the entry of an order, and returns its index.
+    #[inline(always)]
+    pub fn prefetch(&self, session: u32, account: u32, book: u32) -> u32 {
+        let index = self.index(session, account, book);
+        prefetch::prefetch(&self.entries[index]);
+        index as u32
+    }
+
+    /// Returns the wallets in an entry, which may be another key's or `NONE`.
+    #[inline(always)]
+    pub fn candidates(&self, index: u32) -> [u32; 2] {
+        self.entries[index as usize].1
     }
 
     pub fn grow(&mut self, wallets: usize) {
-        self.entries.resize((wallets * ENTRIES_PER_WALLET).next_power_of_two().min(ENTRIES_MAX), EMPTY);
+        self.entries.resize((wallets * ENTRIES_PER_WALLET).next_power_of_two().clamp(ENTRIES_MIN, ENTRIES_MAX), EMPTY);
     }
 }
 
@@ -50,46 +66,40 @@ impl Funds {
     pub(super) fn order_wallets(
         &mut self,
         users: &Users,
-        user: u32,
-        account: u32,
-        ladder: u32,
+        order: FundsCheck,
         units: i128,
     ) -> Result<[u32; 2], RejectReason> {
+        let FundsCheck { session, user, account, ladder, .. } = order;
         let key = Key { user, account, book: book_of(ladder) };
-        let index = self.cache.index(key);
-        let (cached, wallets) = self.cache.entries[index];
-        if cached == key {
-            return Ok(wallets);
+        let index = self.cache.index(session, account, key.book);
+        if self.cache.entries[index].0 != key {
+            self.cache.entries[index] = (key, self.look_up_wallets(users, user, account, ladder, units)?);
         }
-        self.fill_cache(users, user, account, ladder, units).map(|()| self.cache.entries[self.cache.index(key)].1)
+        Ok(self.cache.entries[index].1)
     }
 
     #[cold]
     #[inline(never)]
-    fn fill_cache(
+    fn look_up_wallets(
         &mut self,
         users: &Users,
         user: u32,
         account: u32,
         ladder: u32,
         units: i128,
-    ) -> Result<(), RejectReason> {
-        let key = Key { user, account, book: book_of(ladder) };
+    ) -> Result<[u32; 2], RejectReason> {
         let owner = self.owner_number(users, user).ok_or(RejectReason::InsufficientFunds)?;
-        let market = &self.markets[key.book];
-        let wallets = match market.assets.map(|asset| self.wallets.find_by_numbers(owner, account, asset)) {
-            [Some(quote), Some(base)] => [quote, base],
-            [None, None] => return Err(RejectReason::InsufficientFunds),
+        let market = &self.markets[book_of(ladder)];
+        match market.assets.map(|asset| self.wallets.find_by_numbers(owner, account, asset)) {
+            [Some(quote), Some(base)] => Ok([quote, base]),
+            [None, None] => Err(RejectReason::InsufficientFunds),
             found => {
                 check_available(units, found[ladder as usize % 2].map_or(0, |spent| self.wallets[spent].available()))?;
                 let ids = market.wallet_ids(*users.name(user), account);
                 self.wallets.check_capacity(&ids)?;
-                ids.map(|id| self.open_wallet(&id))
+                Ok(ids.map(|id| self.open_wallet(&id)))
             }
-        };
-        let index = self.cache.index(key);
-        self.cache.entries[index] = (key, wallets);
-        Ok(())
+        }
     }
 
     /// Returns the owner number of a user that has a wallet and may trade with it.

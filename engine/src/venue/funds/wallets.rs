@@ -121,6 +121,12 @@ impl Wallets {
         (!self.wallets.is_empty()).then(digest)
     }
 
+    #[inline(always)]
+    pub fn prefetch(&self, wallet: u32) {
+        self.wallets.get(wallet as usize).inspect(|wallet| prefetch::prefetch(*wallet));
+    }
+
+    #[inline]
     pub fn count(&self) -> usize {
         self.wallets.len()
     }
