@@ -36,6 +36,8 @@ class FundsPlanner:
         self.funds, self._read_settings = funds, read_settings
         self.instruments = {each.terms.id: each for each in funds.instruments}
         self.user_rates = {each.owner: each for each in funds.fees if each.instrument is None}
+        self.deferred: set[str] = set()
+        """The symbols whose fees a start could not change. They remain edits for the next reload."""
 
     @cached_property
     def settings(self) -> VenueSettings:
@@ -91,6 +93,7 @@ class FundsPlanner:
             if not is_start:
                 raise ConfigError(cause)
             log.error("an instrument keeps its fees", instrument=terms.symbol, cause=cause)
+            self.deferred.add(terms.symbol)
             return []
         if current and is_start:
             log.warning("the venue file replaces an instrument's fees", instrument=terms.symbol)

@@ -73,6 +73,11 @@ class Listing:
         cleared = (SetFees(None, None, owner=user) for user in self.users_without_rates if user in had_rates)
         return replace(self, fees=(*self.fees, *cleared), users_without_rates=())
 
+    def without_funding(self, symbols: Collection[str]) -> "Listing":
+        """This listing, as if these instruments' tables had no assets and fees."""
+        entries = (replace(entry, funding=None) if entry.symbol in symbols else entry for entry in self.instruments)
+        return replace(self, instruments=tuple(entries))
+
 
 def read_listing(document: Mapping[str, Any]) -> Listing:
     """Read the listing of a parsed file, and remove the rates from its users' tables. Raises ConfigError."""

@@ -45,6 +45,8 @@ class RunningVenue:
     """The sinks and the copies of services, by name and command."""
     _pending_reload: list[Component] = field(default_factory=list)
     """Components that were starting during a reload, and may have read the previous files."""
+    _deferred_fees: set[str] = field(default_factory=set)
+    """The symbols whose fees the start has left to a reload."""
 
     @property
     def locations(self) -> dict[str, str]:
@@ -62,7 +64,9 @@ class RunningVenue:
         cluster = self.supervised.cluster
         journal = cluster.leader().journal if cluster else self.supervised.journal
         planner = funds_planner(previous if previous and previous.fees else listing, config, journal)
-        return plan_steps(listing, previous, fetch_instruments(config), planner)
+        steps = plan_steps(listing, previous, fetch_instruments(config), planner)
+        self._deferred_fees |= planner.deferred
+        return steps
 
     def send(self, steps: list[Step]) -> None:
         """Send commands as the operator. Raises ConfigError or a client's error."""
@@ -71,7 +75,7 @@ class RunningVenue:
 
     def _prepare(self, listing: Listing, stopped: Event) -> Callable[[], None]:
         """Check the instruments and calendars of a reload, and return the function that applies them."""
-        return partial(self.send, self.plan(listing, self.venue.listing, stopped))
+        return partial(self.send, self.plan(listing, self.venue.listing.without_funding(self._deferred_fees), stopped))
 
     def _operator(self) -> ClientConfig:
         cluster = self.supervised.cluster
@@ -128,6 +132,7 @@ class RunningVenue:
             self._reload_or_log(self.components)  # even if nothing was applied, so that they reopen their logs
             raise
         self.venue, self.files = venue, files
+        self._deferred_fees.clear()
         self.update_consumers()
 
     def poll(self) -> None:

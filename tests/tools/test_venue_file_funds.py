@@ -29,7 +29,7 @@ from seriatim.errors import ConfigError
 from seriatim.sequencer.settings import VenueSettings
 from seriatim.venue.funding import check_sizes
 from seriatim.venue.funds_plan import FundsPlanner
-from seriatim.venue.host.edits import digests_of
+from seriatim.venue.host.edits import digests_of, merge_edits
 from seriatim.venue.listing import Listing, plan_steps, read_listing
 from tests.root.page_reader import blocks, pages
 
@@ -170,3 +170,18 @@ def test_a_start_reports_an_outdated_cap_kept_rates_and_an_unfunded_market():
         venue.load(NO_USER_RATES.replace("0.5%", "1%") + "[instrument.ETH]\ntick-size = 1\nlot-size = 1", is_start=True)
     assert (logs[0]["instrument"], logs[1]["table"], logs[2]["users"]) == ("BTC/USD", "[instrument.ETH]", "alice")
     assert venue.basis_points == [10, 20, 50]
+
+
+def test_a_hosts_edit_of_one_key_keeps_the_clusters_values_of_the_others():
+    def merged(text: str, before: str = EXAMPLE) -> Listing:
+        table, planner = venue.settings().engine.instrument_table(), FundsPlanner(venue.engine.funds(), pytest.fail)
+        return merge_edits(read(text), digests_of(read(before)), table, planner)
+
+    def edit(text: str) -> str:
+        return text.replace("0.1%", "0.05%").replace("-1bp", "-2bp").replace("0.00000001", "0.001")
+
+    venue = ListedEngine(newer := EXAMPLE.replace("0.2%", "0.3%").replace("5bp", "7bp").replace("0.01", "0.5"))
+    assert merged(edit(EXAMPLE)) == read(edit(newer))
+    assert merged(NO_CAP.replace("0.1%", "1%"), NO_CAP).instruments[0].funding.fee_cap is None
+    with pytest.raises(ConfigError, match=r"BTC/USD.*cluster's.*0.3%.*0.25%"):
+        merged(EXAMPLE.replace("0.5%", "0.25%"))

@@ -2,27 +2,64 @@
 
 import hashlib
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import astuple, replace
+from dataclasses import replace
+from decimal import Decimal
+from typing import TypeVar
 
-from seriatim.engine import AssignCalendar, Calendar, InstrumentTable
+from seriatim.engine import AssignCalendar, Calendar, InstrumentTable, SetFees
+from seriatim.errors import ConfigError
+from seriatim.venue.funding import Funding
 from seriatim.venue.funds_plan import FundsPlanner
 from seriatim.venue.listing import InstrumentEntry, Listing, Step, plan_steps
 
 Digests = dict[str, str]
-"""A digest for each calendar and asset, for a user's fees, and for an instrument's sizes, calendar and fees."""
+"""A digest for each calendar and asset, for a user's fees, and for an instrument's sizes, calendar and fees. That of a
+part with several keys has one word per key.
+"""
+Part = TypeVar("Part", InstrumentEntry, Funding, SetFees)
+
+SIZE_KEYS = "tick_size", "lot_size"
+RATE_KEYS = "maker_fee", "taker_fee"
+FUNDING_KEYS = "base", "quote", *RATE_KEYS, "fee_cap"
 
 
 def digests_of(listing: Listing) -> Digests:
     """The parts of a listing that can be edited separately."""
-    texts = {f"[calendar.{calendar.name}]": _calendar_text(calendar) for calendar in listing.calendars}
+    digests = {f"[calendar.{calendar.name}]": _digest(_calendar_text(calendar)) for calendar in listing.calendars}
     for entry in listing.instruments:
-        texts[_sizes(entry)] = f"{entry.tick_size.normalize()} {entry.lot_size.normalize()}"
-        texts[_assignment(entry)] = entry.calendar
+        digests[_sizes(entry)] = _digest_keys(entry, SIZE_KEYS)
+        digests[_assignment(entry)] = _digest(entry.calendar)
         if entry.funding:
-            texts[_funding(entry)] = " ".join(map(str, astuple(entry.funding)))
-    texts |= {f"[asset.{asset.name}]": str(asset.decimals) for asset in listing.assets}
-    texts |= {user_fees(each.owner): f"{each.maker_fee} {each.taker_fee}" for each in listing.fees}
-    return {name: hashlib.sha256(text.encode()).hexdigest()[:16] for name, text in texts.items()}
+            digests[instrument_fees(entry.symbol)] = _digest_keys(entry.funding, FUNDING_KEYS)
+    digests |= {f"[asset.{asset.name}]": _digest(asset.decimals) for asset in listing.assets}
+    return digests | {user_fees(each.owner): _digest_keys(each, RATE_KEYS) for each in listing.fees}
+
+
+def merge_edits(listing: Listing, before: Digests, table: InstrumentTable, planner: FundsPlanner) -> Listing:
+    """Give the keys that are unchanged since `before` the venue's values, because one command sets a whole part. Raises
+    ConfigError if a rate then exceeds its cap.
+    """
+
+    def merged(name: str, part: Part, keys: Sequence[str], current: object) -> Part:
+        if current is None or name not in before:
+            return part
+        values = {key: getattr(part, key) for key in keys}
+        old = zip(keys, before[name].split(), strict=False)
+        kept = (key for key, digest in old if values[key] is not None and digest == _digest(values[key]))
+        try:
+            return replace(part, **{key: getattr(current, key) for key in kept})
+        except ConfigError as error:
+            raise ConfigError(f"{name}, with the cluster's values for the unedited keys: {error}") from None
+
+    def merged_entry(entry: InstrumentEntry) -> InstrumentEntry:
+        if entry.symbol not in table:
+            return entry
+        terms, name = table[entry.symbol], instrument_fees(entry.symbol)
+        funding = entry.funding and merged(name, entry.funding, FUNDING_KEYS, planner.instruments.get(terms.id))
+        return merged(_sizes(entry), replace(entry, funding=funding), SIZE_KEYS, terms)
+
+    fees = (merged(user_fees(each.owner), each, RATE_KEYS, planner.user_rates.get(each.owner)) for each in listing.fees)
+    return replace(listing, instruments=tuple(map(merged_entry, listing.instruments)), fees=tuple(fees))
 
 
 def additions(listing: Listing, table: InstrumentTable, planner: FundsPlanner, recorded: Collection[str]) -> set[str]:
@@ -33,7 +70,9 @@ def additions(listing: Listing, table: InstrumentTable, planner: FundsPlanner, r
     names |= {f"[asset.{asset.name}]" for asset in listing.assets}
     names |= {user_fees(each.owner) for each in listing.fees if each.owner not in planner.user_rates} - {*recorded}
     unfunded = {terms.symbol for terms in table if terms.id not in planner.instruments} | {each.symbol for each in new}
-    names |= {_funding(entry) for entry in listing.instruments if entry.funding and entry.symbol in unfunded}
+    names |= {
+        instrument_fees(entry.symbol) for entry in listing.instruments if entry.funding and entry.symbol in unfunded
+    }
     return names | {*map(_sizes, new), *map(_assignment, new)}
 
 
@@ -49,7 +88,7 @@ def plan_edits(
     entries: list[InstrumentEntry] = []
     skipped = {f"[calendar.{calendar.name}]" for calendar in listing.calendars}.difference(chosen)
     for entry in listing.instruments:
-        funding = entry.funding if _funding(entry) in chosen or entry.symbol not in table else None
+        funding = entry.funding if instrument_fees(entry.symbol) in chosen or entry.symbol not in table else None
         if _sizes(entry) in chosen:
             entries.append(replace(entry, funding=funding))
         elif (funding or _assignment(entry) in chosen) and entry.symbol in table:
@@ -72,8 +111,17 @@ def user_fees(user: str | None) -> str:
     return f"[user.{user}] fees"
 
 
-def _funding(entry: InstrumentEntry) -> str:
-    return f"[instrument.{entry.symbol}] fees"
+def instrument_fees(symbol: str) -> str:
+    """The name of the part that has an instrument's assets, rates and cap."""
+    return f"[instrument.{symbol}] fees"
+
+
+def _digest(value: object) -> str:
+    return hashlib.sha256(str(value.normalize() if isinstance(value, Decimal) else value).encode()).hexdigest()[:16]
+
+
+def _digest_keys(part: object, keys: Sequence[str]) -> str:
+    return " ".join(_digest(getattr(part, key)) for key in keys)
 
 
 def _sizes(entry: InstrumentEntry) -> str:

@@ -17,7 +17,16 @@ from seriatim.config import ClientConfig
 from seriatim.errors import ConfigError, NoAnswer, SeriatimError
 from seriatim.journal.storage.sync_marker import is_in_sync
 from seriatim.venue.file import VenueFile
-from seriatim.venue.host.edits import Digests, additions, digests_of, never_applied, plan_edits, user_fees
+from seriatim.venue.host.edits import (
+    Digests,
+    additions,
+    digests_of,
+    instrument_fees,
+    merge_edits,
+    never_applied,
+    plan_edits,
+    user_fees,
+)
 from seriatim.venue.listing import FIRST_INSTRUMENT, Listing, Step, funds_planner, send_steps
 
 log = Log("seriatim.up")
@@ -37,6 +46,8 @@ class HostListing:
         self._store = SettingsStore(member.journal)
         self._baseline: Digests | None = self._store.load(BASELINE_NOTE)
         """Each part as this host last read it; None before its first start."""
+        self.has_deferred_fees = False
+        """True if the start has left an edit to a reload."""
         self._log = ThrottledLog("seriatim.up")
 
     def start(self, venue: VenueFile, stopped: threading.Event) -> None:
@@ -76,8 +87,11 @@ class HostListing:
             chosen = set(edits) if is_reload else never_applied(edits, versions)
         if outdated := [name for name in edits if name not in chosen and versions.get(name, [])[-1:] != [edits[name]]]:
             log.warning("the venue file may be outdated; the cluster's settings stay", ignored=", ".join(outdated))
-        steps = plan_edits(listing, chosen, table, planner, is_reload=is_reload)
-        return partial(self._apply, steps, {name: edits[name] for name in chosen}, edits)
+        before = {name: digest for name, digest in (self._baseline or {}).items() if name in chosen}
+        steps = plan_edits(merge_edits(listing, before, table, planner), chosen, table, planner, is_reload=is_reload)
+        self.has_deferred_fees |= bool(planner.deferred)
+        done = {name: edits[name] for name in edits.keys() - map(instrument_fees, planner.deferred)}
+        return partial(self._apply, steps, {name: done[name] for name in chosen if name in done}, done)
 
     def _with_removals(self, listing: Listing) -> Listing:
         baseline = self._baseline or {}

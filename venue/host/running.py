@@ -76,7 +76,7 @@ class RunningHost(RunningVenue):
         super().stop()
 
     def _prepare(self, listing: Listing, stopped: threading.Event) -> Callable[[], None]:  # noqa: ARG002
-        if self._listing is None or listing == self.venue.listing:
+        if self._listing is None or (listing == self.venue.listing and not self._listing.has_deferred_fees):
             return lambda: None
         if self._lister.is_alive():
             raise NoAnswer("the earlier instruments and calendars still wait for a leader; try again later")
