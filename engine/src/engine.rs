@@ -179,7 +179,7 @@ impl Engine {
     /// Returns true if the books or the wallets are too large for the cache, so that [`Engine::prefetch`] pays off.
     #[inline]
     pub fn should_prefetch(&self) -> bool {
-        self.has_large_books() || self.funds.should_prefetch()
+        self.has_large_books() || self.funds.should_prefetch(self.last_order_id)
     }
 
     #[inline]

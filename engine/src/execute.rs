@@ -93,7 +93,7 @@ impl Engine {
     /// past the end. It has no observable effect.
     #[inline(always)]
     pub fn prefetch(&mut self, hint: Option<PrefetchHint>) {
-        if self.funds.should_prefetch() {
+        if self.funds.has_many_wallets() {
             // The wallets also push the table of sessions out of the cache.
             hint.inspect(|hint| self.users.prefetch(hint.session));
             self.funds.prefetch_wallets(hint, |instrument| self.books.find(instrument));

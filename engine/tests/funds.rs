@@ -134,6 +134,30 @@ fn holds_are_preallocated_also_if_the_first_asset_comes_later() {
 }
 
 #[test]
+fn many_wallets_are_prefetched_only_while_funded_orders_arrive() {
+    let mut venue = FundedEngine::new();
+    (0..5_000).for_each(|account| venue.deposit(wallet(account, "Q"), 1).unwrap());
+    venue.order(0, Side::Buy, Some(1), 1).unwrap();
+    assert!(venue.engine.should_prefetch());
+    let size = Decimal { mantissa: 1, exponent: 0 };
+    let terms = Instrument { id: 2, symbol: name("OAK"), tick_size: size, lot_size: size };
+    venue.apply(Command::DefineInstrument(terms)).unwrap();
+    let (side, ord_type, time_in_force) = (Side::Buy, OrdType::Limit, TimeInForce::ImmediateOrCancel);
+    let order = NewOrder {
+        cl_ord_id: 9,
+        price: Some(1),
+        quantity: 1,
+        instrument: 2,
+        account: 0,
+        side,
+        ord_type,
+        time_in_force,
+    };
+    (0..100).for_each(|_| venue.apply(Command::New(order)).unwrap());
+    assert!(!venue.engine.should_prefetch());
+}
+
+#[test]
 fn every_kept_trade_can_be_reversed_after_a_restore_and_a_reload() {
     let mut venue = FundedEngine::new();
     [wallet(0, "B"), wallet(1, "Q")].into_iter().for_each(|wallet| venue.deposit(wallet, 9).unwrap());

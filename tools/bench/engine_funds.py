@@ -43,9 +43,11 @@ class Case:
 
 CASES = {
     "unfunded, beside a funded one": Case(funded_instrument=OTHER_INSTRUMENT),
+    "the same with 3,000 users": Case(users=3_000, funded_instrument=OTHER_INSTRUMENT),
     "1 user": Case(users=1),
     "100 users": Case(),
     "100 users, 4 accounts each": Case(accounts=4),
+    "3,000 users": Case(users=3_000),
     "10,000 users": Case(users=10_000),
     "100 users, 18 decimals": Case(decimals=18),
     "100 users, sweeps of 9 orders": Case(has_sweeps=True),

@@ -11,6 +11,7 @@ impl Engine {
     /// Checks a new order in a funded book. A market buy needs what it would trade for.
     #[inline(always)]
     pub(super) fn check_funds(&mut self, taker: &Taker, order: &NewOrder) -> CommandResult {
+        self.funds.keep_prefetching(self.last_order_id);
         let factor = Hold::factor(taker.ladder, order.price);
         let is_market_buy = order.ord_type == OrdType::Market && order.side == Side::Buy;
         let size = if is_market_buy { self.books.cost(taker, self.time_ns) } else { Hold::size(factor, taker.leaves) };

@@ -37,11 +37,13 @@ fn many_wallets() -> Vec<Step> {
 
 #[test]
 fn prefetch_hints_and_the_hash_secret_change_nothing() {
+    let mut wallet_prefetches = 0;
     for seed in 0..50 {
         let (mut plain, mut hinted) = (Engine::new(), Engine::new());
         let (mut plain_events, mut hinted_events, mut random) = (Vec::new(), Vec::new(), Random::new(seed));
-        let (steps, is_funded) = (steps(seed, 400), seed >= 40);
-        let steps = if is_funded { [many_wallets(), with_funds(seed, steps)].concat() } else { steps };
+        let is_funded = seed >= 40;
+        let steps =
+            if is_funded { [many_wallets(), with_funds(seed, steps(seed, 2_000))].concat() } else { steps(seed, 400) };
         for (index, step) in steps.iter().enumerate() {
             match random.below(4) {
                 0 => hinted.prefetch(None),
@@ -53,9 +55,10 @@ fn prefetch_hints_and_the_hash_secret_change_nothing() {
             }
             run_step(&mut plain, step, &mut plain_events);
             run_step(&mut hinted, step, &mut hinted_events);
+            wallet_prefetches += u32::from(is_funded && hinted.should_prefetch());
         }
-        assert!(!is_funded || hinted.should_prefetch());
         assert_eq!(plain_events, hinted_events, "seed {seed}");
         assert_eq!(plain.snapshot(), hinted.snapshot(), "seed {seed}");
     }
+    assert!(wallet_prefetches > 1_000, "{wallet_prefetches}");
 }
