@@ -76,6 +76,7 @@ def test_the_funded_flows_pay_fees_and_get_no_reject(has_sweeps):
 
 def test_a_pair_that_runs_out_of_funds_stops_the_benchmark(monkeypatch):
     monkeypatch.setattr(engine_funds, "SUPPLY", 1_000)
+    monkeypatch.setattr(engine_funds, "CASES", {"1 user": engine_funds.Case(users=1)})
     with pytest.raises(engine_funds.PairMismatchError):
         engine_funds.measure(engine_flow.generate(1_000, lambda _done: None), 0, lambda: None)
 
