@@ -1,4 +1,4 @@
-"""The bytes of a service's snapshot file (docs/internals/service-snapshots.md)."""
+"""The bytes of a service's snapshot file (docs/internals/snapshot-format.md)."""
 
 import hashlib
 import json

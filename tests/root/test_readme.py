@@ -60,6 +60,11 @@ def test_no_document_has_a_broken_link():
             assert not anchor or anchor in anchors(target), f"{path.name} links to {link}#{anchor}"
 
 
+def test_the_index_lists_every_page():
+    listed = set(re.findall(r"\]\(([\w/-]+)\.md\)", pages()["index"].read_text()))
+    assert listed == set(pages()) - {"README", "index"}
+
+
 def anchors(page: Path) -> set[str]:
     """Return the anchors that GitHub generates for a page's headings."""
     headings = re.findall(r"^#+ (.*)$", page.read_text(), re.MULTILINE)

@@ -172,7 +172,7 @@ def await_standby(operator: Operator, venue: GrowingVenue, machine: Machine) -> 
 
 
 def recover(operator: Operator, venue: GrowingVenue, survivor: Machine, hosts: str = "") -> int:
-    """Run steps 3 to 8 of "Recover", without the learners. Return the count of acknowledged orders reported lost."""
+    """Run the steps of "Recover", without the learners. Return the count of acknowledged orders reported lost."""
     operator.flow.abandon()
     dry_run, command, resume, steps = operator.read("separate-recovery", "Recover")
     operator.follow(steps)

@@ -1,4 +1,4 @@
-"""Imports follow the dependencies that the architecture page lists."""
+"""Each part imports only the parts that `MAY_IMPORT` lists for it."""
 
 import ast
 from collections.abc import Iterator

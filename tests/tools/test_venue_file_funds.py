@@ -33,7 +33,7 @@ from seriatim.venue.host.edits import digests_of, merge_edits
 from seriatim.venue.listing import Listing, plan_steps, read_listing
 from tests.root.page_reader import blocks, pages
 
-EXAMPLE = next(blocks(pages()["reference/venue-file"].read_text())).text
+EXAMPLE = next(blocks(pages()["operations/venue-file"].read_text().partition("## Assets and fees")[2])).text
 UNFUNDED = re.sub(r"(?m)^(base|quote|.*fee).*\n", "", EXAMPLE)
 NO_CAP = EXAMPLE.replace('fee-cap = "0.5%"', "")
 NO_USER_RATES = re.sub(r".*bp.*\n", "", EXAMPLE)

@@ -1,4 +1,13 @@
-"""Runs the model-based test for longer: `python -m tests.gateways.model --seconds 600`."""
+"""Runs the model-based test for longer: `python -m tests.gateways.model --seconds 600`.
+
+Three FIX sessions (4.2, 4.4, 5.0 SP2), a hub with two firms, and two HTTP keys send pipelined chains of requests. They
+reuse ids, repeat requests, race connections and reset sequence numbers. An operator changes instruments and
+credentials, busts trades, renumbers FIX sessions, and restarts gateways and node.
+
+`fix_model.py` or `http_model.py` must allow every response. Positions, profit and volume must match a recomputation, a
+drop copy must end with exactly the FIX sessions' reports, and the journal with the model's book. A failure prints the
+affected orders' history and the command that reproduces it.
+"""
 
 import sys
 import time
