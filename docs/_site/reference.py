@@ -65,15 +65,21 @@ def subcommands(group: click.Group, parent: click.Context) -> Iterator[str]:
         context = click.Context(command, parent, info_name=name, **command.context_settings)
         yield f"{'###' if parent.parent else '##'} {context.command_path.removeprefix('seriatim ')}"
         yield fenced(" ".join([context.command_path, *command.collect_usage_pieces(context)]), "text")
-        for paragraph in inspect.cleandoc(command.help or "").split("\n\n"):
-            if paragraph.startswith("\b"):
-                yield fenced(textwrap.dedent(paragraph.removeprefix("\b\n").removeprefix("Examples:\n")), "text")
-            else:
-                yield escaped(paragraph)
+        yield from help_blocks(command.help)
         records = filter(None, (parameter.get_help_record(context) for parameter in command.params))
         yield from (f"`{option}`\n:   {escaped(text)}" for option, text in records if text)
+        yield from help_blocks(command.epilog)
         if isinstance(command, click.Group):
             yield from subcommands(command, context)
+
+
+def help_blocks(text: str | None) -> Iterator[str]:
+    """Yield the Markdown blocks of a command's help text or epilog."""
+    for paragraph in inspect.cleandoc(text or "").split("\n\n"):
+        if paragraph.startswith("\b"):
+            yield fenced(textwrap.dedent(paragraph.removeprefix("\b\n").removeprefix("Examples:\n")), "text")
+        else:
+            yield escaped(paragraph)
 
 
 def module_page(module: ModuleType) -> Iterator[str]:
