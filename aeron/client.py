@@ -40,6 +40,9 @@ class Aeron:
     every later call on the client and on its publications, subscriptions and counters. The others are kept for
     :meth:`take_errors`, and are logged at close if they were not taken.
 
+    An idle client without any publication, subscription or counter uses about 4% of a core, because Aeron searches for
+    its heartbeat counter in every duty cycle.
+
     Raises :class:`DriverTimeoutError` if no driver responds within `driver_timeout_ms`, and :class:`DriverDeniedError`
     if this user may not use the driver.
     """

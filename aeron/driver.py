@@ -56,6 +56,9 @@ class MediaDriver:
     1 ms. `idle` applies to all agents, and the other `*_idle` arguments to one each.
     `settings` are those of :class:`DriverSettings`.
 
+    To inject loss, set `AERON_UDP_CHANNEL_INCOMING_INTERCEPTORS=loss` and
+    `AERON_UDP_CHANNEL_TRANSPORT_BINDINGS_LOSS_ARGS="rate=0.1|recv-msg-mask=0xE|seed=7"` in the environment.
+
     Raises :class:`DriverActiveError` if a driver runs in `dir`, :class:`ConfigurationError` for an invalid setting,
     :class:`StorageSpaceError` if there is no space for the driver's own files, and otherwise :class:`AeronError` with
     Aeron's message. A directory left by a dead driver is replaced; ``dir_delete_on_start=False`` first saves its error

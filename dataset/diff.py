@@ -154,7 +154,12 @@ class FirstDifference(NamedTuple):
 
 @dataclass(frozen=True, repr=False)
 class Diff:
-    """The differences between the logs `a` and `b`. It is truthy if there are any."""
+    """The differences between the logs `a` and `b`. It is truthy if there are any.
+
+    Two trades are the same if they have the same instrument id, price, quantity, fees, aggressor, sessions and client
+    order ids; in copies of one journal, also the same seq. If two journals begin at the same nanosecond, as two imports
+    of one day do, times count in place of the aggressor's client order id.
+    """
 
     first: FirstDifference | None
     a: ComparedLog

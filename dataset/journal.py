@@ -23,6 +23,10 @@ class Journal:
     """The commands of a journal, or of a range of it, and their effects. Returned by `open_journal`.
 
     Commands appended after opening are not included. The object holds no file open, so it need not be closed.
+
+    A read raises PositionGone if its part was truncated since, and JournalError if a restore has changed it. Threads
+    may read at once. So may a forked child, unless another thread was reading (UsedAfterFork). A pickled journal or
+    state holds the `key`, and is read again from its directory.
     """
 
     def __init__(self, source: JournalRange, decimals: int = DECIMALS) -> None:

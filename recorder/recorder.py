@@ -42,6 +42,8 @@ from seriatim.sequencer.service.reload import check_reload
 class Recorder(LogBuilder[Endpoints]):
     """A journal's recorder: a `LogBuilder` whose log holds every event. `do_work` and `run` raise ReplicaDiffers if its
     state diverges from the node's.
+
+    `run` also raises EventLogDamaged, after which the next Recorder rebuilds the log.
     """
 
     service_name = "recorder"

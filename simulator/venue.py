@@ -194,6 +194,9 @@ class SimulatedVenue(FailoverVenue):
     def fix_gateway(self, config: "FixConfig | None" = None) -> "SimulatedFixGateway":
         """Start a FIX gateway. By default it admits any client, on the first free port from 127.0.0.1:9878.
 
+        `config` may set `listen`, `comp_id`, `outage_timeout_s`, and `counterparties` without a `user`. After
+        `stop_recorder`, a client that needs a recorder waits without the real gateway's timeout.
+
         Raises ConfigError for a setting that is not simulated.
         """
         from seriatim.simulator.fix._scheduler import GatewayScheduler  # noqa: PLC0415 (most tests need no gateway)

@@ -18,7 +18,11 @@ LAG_INTERVAL_S = 1.0
 
 
 class Follower(Closeable):
-    """The result of `follow`: an endless iterator over batches, and a context manager. Not thread-safe."""
+    """The result of `follow`: an endless iterator over batches, and a context manager. Not thread-safe.
+
+    It raises FollowerBehind at most once a second. If its journal disappears, it waits `reconnect_s` for a node on a
+    replacement. A remote one that reconnects needs a poll every 50 ms.
+    """
 
     def __init__(self, source: FollowedSource, behind_max: int | None = None, after: LogPosition | None = None) -> None:
         self._source = source

@@ -82,6 +82,8 @@ def command() -> None:
 def list_sessions(*, as_json: bool, aeron_dir: str) -> None:
     """List the venue's FIX sessions with their sequence numbers.
 
+    A session exists from its first authenticated logon. The numbers may not yet count the latest heartbeats.
+
     \b
     Example:
       seriatim admin fix-session list
@@ -156,6 +158,10 @@ def set_numbers(*, session: str, next_in: int | None, next_out: int | None, as_j
 
     Messages below the venue's next number can still be resent. After --next-out, unconfirmed reports follow the next
     logon, with PossResend (97).
+
+    Skipped numbers are gap-filled, and the next daily reset still applies. After --next-in, an earlier request with
+    PossDupFlag (43) is rejected. Setting both counts as a reset for order ids too. If a recorder later logs
+    `history is truncated`, it has lost the outbound number: set --next-out again.
 
     \b
     Example:

@@ -70,6 +70,9 @@ def import_command(file: Path, dry_run: bool) -> Action:
     The whole file is checked first. Instruments that the venue has, or had before an amendment or a delisting, are
     skipped, so the command can be repeated. It needs a recorder, unless every row has an id.
 
+    Columns may also have names such as ticker, price increment or round lot. Separators, UTF-16, title rows, decimal
+    commas and currency signs are detected. A comment begins with # and a space; write the symbol #OAK as '#OAK.
+
     \b
     Examples:
       seriatim admin instrument import instruments.csv --dry-run

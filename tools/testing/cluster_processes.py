@@ -51,6 +51,9 @@ class ClusterProcesses(FailoverVenue):
 
     The publishers and each gateway start when their address is first read, which needs a leader. Every wait raises
     NodeFailed if a process has exited by itself.
+
+    Members reach each other through relays, which a partition stops, and a full disk is a file size limit of zero.
+    `heal` restarts a member that was paused for over 4 s, because its media driver drops it after 5 s.
     """
 
     running: ClassVar[list["ClusterProcesses"]] = []
