@@ -14,6 +14,7 @@ mod salvage;
 mod succession;
 mod suspicion;
 mod time;
+mod window;
 
 use crate::clock::LogClock;
 use crate::config::{ClusterConfig, ELECTION_TICKS, HEARTBEAT_TICKS, MemberId};
@@ -36,8 +37,6 @@ use sequencer::log::stored::BlockCodec;
 use std::collections::BTreeMap;
 use suspicion::Suspicion;
 
-/// Limit on a leader's uncommitted blocks: one is being flushed while the next is on its way.
-const UNCOMMITTED_BLOCKS_MAX: u64 = 2;
 /// Limit on unacknowledged blocks per follower. A lagging follower thus writes up to this many with one flush.
 const UNACKNOWLEDGED_BLOCKS_MAX: usize = 256;
 /// Ticks without a write after which the commit index is written on its own.
@@ -99,6 +98,8 @@ pub struct Consensus {
     /// The commit index at the last ticks, oldest first.
     recent_commits: [u64; HEARTBEAT_TICKS],
     commit_notice: CommitNotice,
+    /// Steady time of this leader's last block.
+    proposed_ns: i64,
     /// Ticks for which this leader has committed nothing, although a peer could.
     stuck_ticks: usize,
     pub(crate) health: Health,
@@ -161,6 +162,7 @@ impl Consensus {
             participants: wal.state.participants,
             recent_commits: [u64::MAX; HEARTBEAT_TICKS],
             commit_notice: CommitNotice::default(),
+            proposed_ns: now.steady_ns,
             stuck_ticks: 0,
             health: Health::default(),
             lost: Some(lost),
@@ -372,7 +374,7 @@ impl Consensus {
     /// longer are left to the ticks.
     pub(crate) fn due_ns(&self) -> i64 {
         let ready_ns = self.raft.has_ready().then_some(self.now.steady_ns);
-        [ready_ns, self.commit_notice.due_ns, self.suspicion_due_ns()]
+        [ready_ns, self.commit_notice.due_ns, self.suspicion_due_ns(), self.window_due_ns()]
             .into_iter()
             .flatten()
             .fold(self.next_tick_ns, i64::min)
@@ -440,13 +442,14 @@ impl Consensus {
 
     /// Returns true if the leader can take another block. Raft refuses one during a transfer.
     pub(crate) fn can_propose(&self) -> bool {
-        self.end().index - self.commit() < UNCOMMITTED_BLOCKS_MAX && !self.is_transferring()
+        self.is_window_open() && !self.is_transferring()
     }
 
     /// Appends the leader's next block, and starts sending and writing it.
     pub(crate) fn propose(&mut self, stored: &[u8], peers: &mut impl Peers, storage: &mut impl Storage) {
         self.offered.push(stored.into());
         self.raft.propose(Vec::new(), Vec::new()).expect("`can_propose` was checked");
+        self.proposed_ns = self.now.steady_ns;
         self.carry_commit();
         self.handle_ready(peers, storage).expect("the sequencer's block continues the log");
     }

@@ -95,6 +95,10 @@ impl Persistence {
         self.writing.is_none() && self.batches.is_empty() && !self.needs_successor && state == self.written_state
     }
 
+    pub fn record_bytes_max(&self) -> usize {
+        self.ring.body_bytes_max()
+    }
+
     pub fn used_percent(&self) -> u64 {
         self.ring.used_percent()
     }

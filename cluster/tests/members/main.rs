@@ -4,6 +4,7 @@
 mod deadlines;
 mod forks;
 mod settings;
+mod window;
 
 use cluster::config::{ClusterConfig, EpochConfig, MemberId};
 use cluster::consensus::StoredLog;
