@@ -4,7 +4,7 @@
 //! driver's thread does whatever they leave: see `../c/driver_invoker.c`.
 
 use crate::counters::Counters;
-use crate::parking::PARKED_ON_FIFO;
+use crate::parking::{PARKED_ON_FIFO, announce};
 use crate::sender_parking::SenderWaker;
 use crate::sys::{aeron_client_id, aeron_t};
 use crate::wakeup_fifo::{self, driver_dir};
@@ -95,9 +95,10 @@ impl SocketParker {
         unsafe { (self.invoker.is_accepted)(self.invoker.agent) }
     }
 
-    /// Asks the next sender to write to the FIFO. `word` is the client's futex word.
-    pub fn announce(word: &AtomicI64) {
-        word.swap(PARKED_ON_FIFO, Ordering::SeqCst);
+    /// Asks the next sender to write to the FIFO. `word` is the client's futex word. Returns true if that was not
+    /// asked yet.
+    pub fn announce(word: &AtomicI64) -> bool {
+        announce(word, PARKED_ON_FIFO)
     }
 
     /// Waits for a wake-up, a datagram or the timeout, and receives the datagrams. The caller has announced a park on

@@ -23,6 +23,8 @@ pub(crate) const PARKED_ON_FIFO: i64 = i64::from_le_bytes(*b"on fifo!");
 /// State of a parked thread that only its own process wakes: there is a backlog, and the producers should not pay for
 /// wake-ups.
 const PARKED_LOCAL: i64 = i64::from_le_bytes(*b"resting!");
+/// State of a thread in a blocking call. Senders wake its relief thread, whose futex is the upper half of the word.
+pub(crate) const BLOCKED: i64 = i64::from_le_bytes(*b"blocked!");
 
 /// The parking side of a futex word, owned by the thread that parks.
 pub struct Parker {
@@ -76,7 +78,7 @@ impl Parker {
     fn park_as(&mut self, parked: i64, timeout: Duration) {
         if self.state != parked || self.word().load(Ordering::Relaxed) != parked {
             self.state = parked;
-            self.word().swap(parked, Ordering::SeqCst);
+            announce(self.word(), parked);
         } else if let Some(sockets) = self.sockets.as_ref().filter(|_| parked == PARKED_ON_FIFO) {
             sockets.park(timeout);
         } else {
@@ -112,8 +114,7 @@ impl Unparker {
     #[inline]
     pub fn unpark(&self) {
         fence(Ordering::SeqCst); // a thread that parks now sees the message, or is seen parked
-        // SAFETY: the word outlives the unparker.
-        if let state @ (PARKED | PARKED_ON_FIFO) = unsafe { &*self.0 }.load(Ordering::Relaxed) {
+        if let state @ (PARKED | PARKED_ON_FIFO | BLOCKED) = self.word().load(Ordering::Relaxed) {
             self.wake(state);
         }
     }
@@ -121,23 +122,42 @@ impl Unparker {
     /// Wakes the thread from within its own process, whichever way it parked.
     pub fn unpark_local(&self) {
         fence(Ordering::SeqCst);
-        // SAFETY: the word outlives the unparker.
-        let state = unsafe { &*self.0 }.load(Ordering::Relaxed);
+        let state = self.word().load(Ordering::Relaxed);
         if state != RUNNING {
             self.wake(state);
         }
     }
 
+    /// Directs the next wake-up to [`Unparker::park_relief`]. Poll once more afterwards, as with [`Parker::park`].
+    pub fn announce_blocked(&self) {
+        announce(self.word(), BLOCKED);
+    }
+
+    /// Withdraws [`Unparker::announce_blocked`]. A parked relief thread stays parked, ready for the next announcement.
+    pub fn announce_running(&self) {
+        self.word().store(RUNNING, Ordering::Relaxed);
+    }
+
+    /// Parks a relief thread for at most `timeout`, unless the announcement has been taken or withdrawn.
+    pub fn park_relief(&self, timeout: Duration) {
+        wait_on(upper_half(self.0), (BLOCKED >> 32) as u32, timeout);
+    }
+
     #[cold]
     fn wake(&self, parked: i64) {
-        // SAFETY: the word outlives the unparker.
-        let word = unsafe { &*self.0 };
-        if word.compare_exchange(parked, RUNNING, Ordering::SeqCst, Ordering::Relaxed).is_ok() {
-            match &self.1 {
-                Some(sockets) if parked == PARKED_ON_FIFO => sockets.unpark(),
+        if self.word().compare_exchange(parked, RUNNING, Ordering::SeqCst, Ordering::Relaxed).is_ok() {
+            match (parked, &self.1) {
+                (PARKED_ON_FIFO, Some(sockets)) => sockets.unpark(),
+                (BLOCKED, _) => wake_relief(self.0),
                 _ => futex_wake(self.0, 1),
             }
         }
+    }
+
+    #[inline]
+    fn word(&self) -> &AtomicI64 {
+        // SAFETY: the word outlives the unparker.
+        unsafe { &*self.0 }
     }
 }
 
@@ -154,7 +174,14 @@ pub(crate) unsafe fn find_counter(client: *mut aeron_t, type_id: i32) -> Option<
 /// Announces a park on behalf of the word's owner. Returns true if the park was not announced yet: the owner must then
 /// poll once more, as with [`Parker::park`].
 pub fn announce_park(word: &AtomicI64) -> bool {
-    word.swap(PARKED, Ordering::SeqCst) != PARKED
+    announce(word, PARKED)
+}
+
+/// Sets the word's state, and returns true if that has changed it.
+pub(crate) fn announce(word: &AtomicI64, state: i64) -> bool {
+    let previous = word.swap(state, Ordering::Relaxed);
+    fence(Ordering::SeqCst); // on Arm, the plain loads of the next poll could pass even a `SeqCst` swap
+    previous != state
 }
 
 /// Waits on behalf of the word's owner, until a sender wakes it or `timeout` passes.
@@ -164,15 +191,31 @@ pub fn wait_for_sender(word: *const AtomicI64, timeout: Duration) {
 
 /// Waits while the word holds `expected`, for at most `timeout`.
 pub fn futex_wait(word: *const AtomicI64, expected: i64, timeout: Duration) {
-    let timeout = libc::timespec { tv_sec: timeout.as_secs() as _, tv_nsec: timeout.subsec_nanos().into() };
-    // SAFETY: the kernel validates the word's address, and `timeout` outlives the call. Spurious returns are harmless.
-    unsafe { libc::syscall(libc::SYS_futex, lower_half(word), libc::FUTEX_WAIT, expected as u32, &raw const timeout) };
+    wait_on(lower_half(word), expected as u32, timeout);
 }
 
 /// Wakes up to `count` threads that wait on the word.
 pub fn futex_wake(word: *const AtomicI64, count: i32) {
-    // SAFETY: the kernel validates the word's address and does not write to it.
-    unsafe { libc::syscall(libc::SYS_futex, lower_half(word), libc::FUTEX_WAKE, count) };
+    wake_on(lower_half(word), count);
+}
+
+pub(crate) fn wake_relief(word: *const AtomicI64) {
+    wake_on(upper_half(word), 1);
+}
+
+fn wait_on(futex: *const u32, expected: u32, timeout: Duration) {
+    let timeout = libc::timespec { tv_sec: timeout.as_secs() as _, tv_nsec: timeout.subsec_nanos().into() };
+    // SAFETY: the kernel validates the address, and `timeout` outlives the call. Spurious returns are harmless.
+    unsafe { libc::syscall(libc::SYS_futex, futex, libc::FUTEX_WAIT, expected, &raw const timeout) };
+}
+
+fn wake_on(futex: *const u32, count: i32) {
+    // SAFETY: the kernel validates the address and does not write to it.
+    unsafe { libc::syscall(libc::SYS_futex, futex, libc::FUTEX_WAKE, count) };
+}
+
+fn upper_half(word: *const AtomicI64) -> *const u32 {
+    word.cast::<u32>().wrapping_add(usize::from(cfg!(target_endian = "little")))
 }
 
 /// Returns the address of the word's low 32 bits, which are the futex.

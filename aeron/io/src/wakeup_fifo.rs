@@ -3,7 +3,7 @@
 //! A word's FIFO is in the driver's directory, and is named after the counter's id. It is never removed, so a sender
 //! may keep it open while the counter passes to another client.
 
-use crate::parking::{PARKED, PARKED_ON_FIFO, RUNNING, futex_wake};
+use crate::parking::{BLOCKED, PARKED, PARKED_ON_FIFO, RUNNING, futex_wake, wake_relief};
 use crate::sys::{aeron_context, aeron_context_get_dir, aeron_t};
 use std::collections::BTreeMap;
 use std::ffi::{CStr, CString, OsStr};
@@ -40,6 +40,7 @@ impl WakeupFifos {
         match state {
             PARKED if reset() => futex_wake(word, 1),
             PARKED_ON_FIFO if reset() => self.signal(counter_id),
+            BLOCKED if reset() => wake_relief(word),
             _ => {}
         }
     }

@@ -170,7 +170,7 @@ impl AeronTransport {
     }
 
     /// See [`AeronClient::sockets`]. `None` if there is a descriptor, which reads the same FIFO.
-    pub(crate) fn sockets(&self) -> Option<Arc<SocketParker>> {
+    pub fn sockets(&self) -> Option<Arc<SocketParker>> {
         self.driver.client.borrow().as_ref().ok().filter(|_| self.wakeup.is_none())?.sockets()
     }
 

@@ -1,7 +1,8 @@
 //! A load generator for one session. It repeats a list of commands, with a full window or at a fixed rate, and times
 //! each acknowledgement.
 
-use aeron_io::idle::IdleStrategy;
+use aeron_io::idle::{BACKLOG_WORK, IdleStrategy};
+use aeron_io::invoker::SocketParker;
 use aeron_io::parking::{Parker, announce_park, wait_for_sender};
 use client::error::Error;
 use client::link::Slot;
@@ -73,6 +74,8 @@ const BATCH: usize = 512;
 /// Maximum events per poll: one or two long messages' worth, so that they are still in the CPU cache when counted.
 const EVENTS_MAX: usize = 3072;
 const PARK_MAX: Duration = Duration::from_micros(50);
+/// The longest park of a closed loop whose window is too small for a backlog. Its responses wake it.
+const WOKEN_PARK_MAX: Duration = Duration::from_millis(100);
 
 /// Runs `load` on the session. The latency of command n is written to `latencies_ns[n % len]`. An open loop that has
 /// fallen behind may take up to twice its duration.
@@ -111,12 +114,13 @@ pub fn run_commands(
         let due = interval_ns.map_or(total, |interval_ns| total.min((elapsed_ns / interval_ns) as u64 + 1));
         let work = generator.send(due, interval_ns)? + generator.receive(now, latencies_ns)?;
         match interval_ns.filter(|_| !pacing.is_hot) {
-            None => idle.after(work),
+            None if pacing.is_hot || window >= BACKLOG_WORK as u64 => idle.after(work),
+            None if work == 0 => generator.park(WOKEN_PARK_MAX),
             Some(interval_ns) if work == 0 => {
                 let until_due = Duration::from_nanos((due as f64 * interval_ns - elapsed_ns) as u64);
                 generator.park(if generator.sent == due && due < total { until_due } else { PARK_MAX });
             }
-            Some(_) => {}
+            _ => {}
         }
         now = Instant::now();
     }
@@ -226,10 +230,12 @@ impl<'a, C: Commands> Generator<'a, C> {
     /// Parks until a response arrives or `timeout` passes. Yielding first would add milliseconds on a busy machine.
     fn park(&mut self, timeout: Duration) {
         let timeout = if self.link.flush() { timeout } else { timeout.min(PARK_MAX) };
-        self.link.transport.with_futex_word(|word| {
-            if !announce_park(word) {
-                wait_for_sender(word, timeout);
-            }
+        let (timeout, sockets) = (timeout.min(self.link.transport.park_limit()), self.link.transport.sockets());
+        self.link.transport.with_futex_word(|word| match sockets {
+            _ if timeout.is_zero() => {}
+            Some(sockets) if !SocketParker::announce(word) => sockets.park(timeout),
+            None if !announce_park(word) => wait_for_sender(word, timeout),
+            _ => {}
         });
     }
 
