@@ -166,9 +166,6 @@ class Node(NodeLifecycle):
                 self._native.abort()  # without the journal thread the agent would wait for commits
                 raise
             self._threads.append(thread)
-        if self.config.core is not None and (agent := self._threads[0].native_id) is not None:
-            with suppress(ProcessLookupError):  # the agent has already failed, and reports that itself
-                os.sched_setaffinity(agent, {self.config.core})
 
     def _shut_down(self) -> State | None:
         """Stop the threads and free all resources. Return the final state, or None if the node was not running."""
@@ -232,7 +229,7 @@ class Node(NodeLifecycle):
 
     def _run_agent(self) -> None:
         try:
-            self._native.run()
+            self._native.run(self.config.core)
         except SeriatimError as error:
             self._fail(error)
         finally:

@@ -19,6 +19,8 @@ use sequencer_io::node::counters::Counters;
 use sequencer_io::node::idle::AgentIdle;
 use sequencer_io::node::ingress::Ingress;
 use sequencer_io::node::notices::WarningThrottle;
+use sequencer_io::node::relief::{Duty, NextCycle, OnDuty, with_relief};
+use std::convert::Infallible;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 /// Interval of a busy agent's housekeeping: counters, log events and new connections. It also precedes each park.
@@ -54,23 +56,90 @@ pub struct Agent {
     codec: BlockCodec,
 }
 
+// SAFETY: the agent's pointers are to Aeron objects and counters, which any one thread at a time may use. It holds
+// every clone of its reference-counted frames, so they change threads together.
+unsafe impl Send for Agent {}
+
+/// The result of a member's agent.
+type Exit = Result<ExitReason, Error>;
+
+/// An agent with its disk and its supervisor.
+struct MemberDuty<'a> {
+    agent: &'a mut Agent,
+    disk: Disk<'a>,
+    control: &'a Control,
+    has_disk_failed: &'a (dyn Fn() -> bool + Sync),
+    housekeeping_ns: i64,
+    end_ns: i64,
+    is_back_pressured: bool,
+}
+
+impl Duty for MemberDuty<'_> {
+    type End = Exit;
+
+    fn relieve(&mut self) -> Result<NextCycle, Exit> {
+        let now = now();
+        let (work, until_due_ns, must_poll) = (self.cycle(now, false)?, self.until_due_ns(now), self.must_poll());
+        Ok(self.agent.idle.next_cycle(work, until_due_ns, must_poll))
+    }
+}
+
+impl MemberDuty<'_> {
+    /// Runs a duty cycle, and the housekeeping if that is due or the agent is about to park.
+    fn cycle(&mut self, now: Now, is_parking: bool) -> Result<usize, Exit> {
+        let Self { agent, disk, control, .. } = self;
+        let mut work = agent.duty_cycle(now, disk, control)?;
+        self.is_back_pressured = agent.send_offers();
+        agent.transmit_published();
+        disk.end_cycle(now.steady_ns, work);
+        if work == 0 && is_parking || now.steady_ns >= self.housekeeping_ns {
+            self.housekeeping_ns = now.steady_ns + HOUSEKEEPING_INTERVAL_NS;
+            work += agent.housekeeping(now, control).map_err(Err)?;
+            self.is_back_pressured |= agent.send_offers();
+            if agent.member.has_stopped(now) {
+                self.end_ns = self.end_ns.min(now.steady_ns + LINGER_NS);
+            }
+            if now.steady_ns >= self.end_ns || (self.has_disk_failed)() {
+                return Err(Ok(ExitReason::Stopped));
+            }
+        }
+        Ok(work)
+    }
+
+    fn until_due_ns(&self, now: Now) -> i64 {
+        self.agent.member.until_due_ns(now).min(self.disk.due_ns() - now.steady_ns).min(PARK_MAX_NS)
+    }
+
+    fn must_poll(&mut self) -> bool {
+        self.is_back_pressured
+            || self.control.is_stopping()
+            || self.agent.member.connections().is_some_and(|connections| connections.must_poll())
+    }
+}
+
+fn run_cycles(duty: &mut OnDuty<MemberDuty>, files: &WalFiles) -> Result<Infallible, Exit> {
+    loop {
+        let (now, is_parking) = (now(), duty.agent.idle.strategy.is_parking());
+        let work = duty.cycle(now, is_parking)?;
+        if let Some(record) = duty.disk.inline.take() {
+            let mut written = Ok(());
+            let relieved = duty.blocking(|| written = files.write(&record));
+            duty.disk.written_inline(record, written).map_err(|error| Err(wal_error(error)))?;
+            relieved?; // second, so that no other exit hides a failed flush
+        } else if work == 0 && is_parking {
+            let (until_due_ns, must_poll) = (duty.until_due_ns(now), duty.must_poll());
+            duty.agent.idle.park(until_due_ns, must_poll);
+            duty.housekeeping_ns = steady_ns() + HOUSEKEEPING_INTERVAL_NS;
+        } else {
+            duty.agent.idle.strategy.after(work);
+        }
+    }
+}
+
 /// Reads both clocks.
 #[inline]
 pub fn now() -> Now {
     Now { steady_ns: steady_ns(), wall_ns: wall_ns() }
-}
-
-/// Pins the calling thread. Threads that it has started earlier keep their cores.
-fn pin_to(core: usize) -> Result<(), Error> {
-    // SAFETY: all-zero bytes are an empty set, `CPU_SET` checks its index, and the size passed is that of the set.
-    let result = unsafe {
-        let mut cores: libc::cpu_set_t = std::mem::zeroed();
-        libc::CPU_SET(core, &mut cores);
-        libc::sched_setaffinity(0, size_of_val(&cores), &raw const cores)
-    };
-    let failed =
-        || Error::new(Code::InvalidArgument, format!("cannot run on core {core}: {}", std::io::Error::last_os_error()));
-    if result == 0 { Ok(()) } else { Err(failed()) }
 }
 
 impl Agent {
@@ -89,19 +158,29 @@ impl Agent {
         Self { member, ingress, peers, reporter, warnings, idle, sender, broadcast, codec }
     }
 
-    /// Runs the member in this thread, and its disk I/O in another, until the member has stopped, fallen behind or
-    /// failed. Only this thread is pinned to `core`.
+    /// Runs the member in this thread, beside its disk and relief threads, until the member has stopped, fallen behind
+    /// or failed. Only this thread is pinned to `core`.
     pub fn run(&mut self, files: &WalFiles, control: &Control, core: Option<usize>) -> Result<ExitReason, Error> {
-        let (mut disk, disk_thread) = disk::connect(&control.disk);
+        let (disk, disk_thread) = disk::connect(&control.disk);
         let agent = &control.agent;
         std::thread::scope(|scope| {
             let builder = std::thread::Builder::new().name("seriatim-wal".into());
             let thread = builder.spawn_scoped(scope, move || disk_thread.run(files, agent)).map_err(wal_error)?;
-            let pinned = core.map_or(Ok(()), pin_to);
+            let duty = MemberDuty {
+                agent: self,
+                disk,
+                control,
+                has_disk_failed: &|| thread.is_finished(),
+                housekeeping_ns: 0,
+                end_ns: i64::MAX,
+                is_back_pressured: false,
+            };
             let ended = catch_unwind(AssertUnwindSafe(|| {
-                pinned.and_then(|()| self.run_cycles(&mut disk, control, || thread.is_finished()))
+                with_relief(duty, agent, core, |duty| {
+                    let Err(exit) = run_cycles(duty, files);
+                    exit
+                })
             }));
-            drop(disk);
             let written = thread.join().map_err(|panic| Error::new(Code::Panic, panic_text(&*panic)))?;
             let ended = ended.map_err(|panic| self.panic_error(&*panic))??;
             written.map(|()| ended).map_err(wal_error)
@@ -119,52 +198,21 @@ impl Agent {
         }
     }
 
-    fn run_cycles(
-        &mut self,
-        disk: &mut Disk,
-        control: &Control,
-        has_disk_failed: impl Fn() -> bool,
-    ) -> Result<ExitReason, Error> {
-        let (mut housekeeping_ns, mut end_ns) = (0, i64::MAX);
-        loop {
-            let now = now();
-            self.reporter.statistics.end_cycle(self.member.consensus.time_ns(now));
-            let stamped = self.stamped();
-            let mut io = Io { ingress: &mut self.ingress, peers: &mut self.peers, storage: &mut *disk };
-            let mut work = match self.member.duty_cycle(now, &mut io, &mut self.reporter) {
-                Ok(work) => work,
-                Err(MemberError::Behind { index, .. }) => return Ok(ExitReason::Behind(index)),
-                Err(error) => return Err(member_error(error, self.member.replica())),
-            };
-            // The end of a lost connection is stamped after the cycle's write, so another cycle must follow.
-            work = work.max(usize::from(self.stamped() != stamped));
-            if let Some(node) = self.member.node_mut().filter(|node| node.denied.is_some()) {
-                self.warnings
-                    .denied(node, &mut self.ingress, now.steady_ns)
-                    .inspect(|notice| control.notices.push(*notice));
-            }
-            let mut is_back_pressured = self.send_offers();
-            self.transmit_published();
-            disk.write_index();
-            let may_park = work == 0 && self.idle.strategy.is_parking();
-            if may_park || now.steady_ns >= housekeeping_ns {
-                housekeeping_ns = now.steady_ns + HOUSEKEEPING_INTERVAL_NS;
-                work += self.housekeeping(now, control)?;
-                is_back_pressured |= self.send_offers();
-                if self.member.has_stopped(now) {
-                    end_ns = end_ns.min(now.steady_ns + LINGER_NS);
-                }
-                if now.steady_ns >= end_ns || has_disk_failed() {
-                    return Ok(ExitReason::Stopped);
-                }
-            }
-            if may_park && work == 0 {
-                self.park(now, is_back_pressured || control.is_stopping());
-                housekeeping_ns = steady_ns() + HOUSEKEEPING_INTERVAL_NS;
-            } else {
-                self.idle.strategy.after(work);
-            }
+    fn duty_cycle(&mut self, now: Now, storage: &mut Disk, control: &Control) -> Result<usize, Exit> {
+        self.reporter.statistics.end_cycle(self.member.consensus.time_ns(now));
+        let stamped = self.stamped();
+        let mut io = Io { ingress: &mut self.ingress, peers: &mut self.peers, storage };
+        let work = self.member.duty_cycle(now, &mut io, &mut self.reporter).map_err(|error| match error {
+            MemberError::Behind { index, .. } => Ok(ExitReason::Behind(index)),
+            error => Err(member_error(error, self.member.replica())),
+        })?;
+        if let Some(node) = self.member.node_mut().filter(|node| node.denied.is_some()) {
+            self.warnings
+                .denied(node, &mut self.ingress, now.steady_ns)
+                .inspect(|notice| control.notices.push(*notice));
         }
+        // The end of a lost connection is stamped after the cycle's write, so another cycle must follow.
+        Ok(work.max(usize::from(self.stamped() != stamped)))
     }
 
     /// Has the driver send the new messages to peers. Returns true if others wait for the end of back pressure.
@@ -178,11 +226,6 @@ impl Agent {
 
     fn stamped(&self) -> Option<u64> {
         self.member.node().map(|node| node.sequencer.positions().stamped)
-    }
-
-    fn park(&mut self, now: Now, must_poll: bool) {
-        let must_poll = must_poll || self.member.connections().is_some_and(|connections| connections.must_poll());
-        self.idle.park(self.member.until_due_ns(now).min(PARK_MAX_NS), must_poll);
     }
 
     /// Passes the newly published blocks to the journal's followers. They read a backlog from the files, because it

@@ -1,7 +1,10 @@
-//! A member's disk thread, which writes the records of the write-ahead log and publishes committed blocks.
+//! A member's disk thread, which writes the records of the write-ahead log and publishes committed blocks. Under
+//! light load the agent writes the records *inline* instead; see [`sequencer_io::node::relief`].
 
+use aeron_io::idle::BACKLOG_WORK;
 use aeron_io::parking::Unparker;
 use cluster::ports::Storage;
+use journal::record::PAGE_BYTES;
 use journal::ring::{Location, PUBLISHED_BLOCKS_MAX, Record};
 use journal_io::WalFiles;
 use std::io;
@@ -11,6 +14,9 @@ use std::time::Duration;
 
 /// Interval between attempts to write to a full disk.
 const FULL_RETRY: Duration = Duration::from_millis(100);
+/// Least time between two wake-ups of the disk thread for the index alone. Recorders and publishers do not wait for the
+/// index, because they get the blocks in memory.
+const INDEX_INTERVAL_NS: i64 = 4_000_000;
 
 enum Request {
     Write(Record),
@@ -35,8 +41,14 @@ pub struct Disk<'a> {
     state: &'a DiskState,
     requests: SyncSender<Request>,
     written: Receiver<Record>,
-    /// The blocks that were published in this duty cycle.
+    /// A record that the agent must write after its duty cycle.
+    pub inline: Option<Record>,
+    durable: Option<Record>,
+    /// The agent's work since the last record.
+    work: usize,
+    /// The published blocks that wait for `index_ns`.
     published: Vec<Location>,
+    index_ns: i64,
 }
 
 /// The disk thread's side.
@@ -51,8 +63,9 @@ pub fn connect(state: &DiskState) -> (Disk<'_>, DiskThread<'_>) {
     let (request_sender, request_receiver) = sync_channel(PUBLISHED_BLOCKS_MAX as usize + 1);
     let (record_sender, record_receiver) = sync_channel(1);
     let published = Vec::with_capacity(PUBLISHED_BLOCKS_MAX as usize);
+    let (inline, durable, work, index_ns) = Default::default();
     (
-        Disk { state, requests: request_sender, written: record_receiver, published },
+        Disk { state, requests: request_sender, written: record_receiver, inline, durable, work, published, index_ns },
         DiskThread { state, requests: request_receiver, written: record_sender },
     )
 }
@@ -61,7 +74,35 @@ impl Disk<'_> {
     /// Has the published blocks entered in the index file. Call it after a duty cycle, so that the disk thread does not
     /// take a core while responses wait.
     #[inline]
-    pub fn write_index(&mut self) {
+    pub fn end_cycle(&mut self, steady_ns: i64, work: usize) {
+        self.work += work;
+        if steady_ns >= self.due_ns() {
+            self.index_ns = steady_ns + INDEX_INTERVAL_NS;
+            self.write_index();
+        }
+    }
+
+    /// Returns the steady time at which [`Disk::end_cycle`] has work.
+    #[inline]
+    pub fn due_ns(&self) -> i64 {
+        if self.published.is_empty() { i64::MAX } else { self.index_ns }
+    }
+
+    /// Takes the result of writing the [`Disk::inline`] record. If the disk is full, the disk thread tries again.
+    pub fn written_inline(&mut self, record: Record, result: io::Result<()>) -> io::Result<()> {
+        if is_full(&result) {
+            self.pass(record);
+            return Ok(());
+        }
+        result.map(|()| self.durable = Some(record))
+    }
+
+    fn pass(&mut self, record: Record) {
+        self.write_index(); // or they would wait for the flush
+        let _ = self.requests.send(Request::Write(record));
+    }
+
+    fn write_index(&mut self) {
         for location in self.published.drain(..) {
             let _ = self.requests.send(Request::Publish(location));
         }
@@ -71,13 +112,16 @@ impl Disk<'_> {
 // A send fails only if the disk thread has failed, which the agent learns from the thread's result.
 impl Storage for Disk<'_> {
     fn write(&mut self, record: Record) {
-        self.write_index(); // or they would wait for the flush
-        let _ = self.requests.send(Request::Write(record));
+        if std::mem::take(&mut self.work) < BACKLOG_WORK && record.bytes.len() == PAGE_BYTES {
+            self.inline = Some(record);
+        } else {
+            self.pass(record);
+        }
     }
 
     #[inline]
     fn poll_written(&mut self) -> Option<Record> {
-        self.written.try_recv().ok()
+        self.durable.take().or_else(|| self.written.try_recv().ok())
     }
 
     fn publish(&mut self, location: Location) {
@@ -97,6 +141,9 @@ impl Storage for Disk<'_> {
 
 impl Drop for Disk<'_> {
     fn drop(&mut self) {
+        if let Some(record) = self.inline.take() {
+            self.pass(record);
+        }
         self.write_index();
         self.state.has_agent_ended.store(true, Ordering::Relaxed);
     }
@@ -131,10 +178,7 @@ impl DiskThread<'_> {
     fn retry_while_full(&self, operation: impl Fn() -> io::Result<()>) -> io::Result<()> {
         loop {
             let result = operation();
-            let is_full = matches!(
-                result.as_ref().map_err(io::Error::kind),
-                Err(io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded | io::ErrorKind::FileTooLarge)
-            );
+            let is_full = is_full(&result);
             self.state.is_wal_full.store(is_full, Ordering::Relaxed);
             if !is_full || self.state.has_agent_ended.load(Ordering::Relaxed) {
                 return result;
@@ -142,4 +186,11 @@ impl DiskThread<'_> {
             std::thread::sleep(FULL_RETRY);
         }
     }
+}
+
+fn is_full(result: &io::Result<()>) -> bool {
+    matches!(
+        result.as_ref().map_err(io::Error::kind),
+        Err(io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded | io::ErrorKind::FileTooLarge)
+    )
 }

@@ -89,10 +89,6 @@ impl<T> Exclusive<T> {
     pub fn lock(&self) -> MutexGuard<'_, T> {
         lock(&self.0)
     }
-
-    pub fn into_inner(self) -> T {
-        self.0.into_inner().unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
 // SAFETY: the mutex admits one thread, so sharing it only moves the value between threads.

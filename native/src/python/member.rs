@@ -2,7 +2,7 @@
 //! may stop it.
 
 use super::blocks::log_end;
-use super::call::{Exclusive, Shared, detached};
+use super::call::{Shared, detached, lock};
 use super::journal::file_call;
 use super::node::{NoticeFields, notices};
 use super::node_config::{NodeConfig, NodeParts};
@@ -32,6 +32,7 @@ use sequencer_io::error::Error;
 use std::collections::BTreeSet;
 use std::mem::ManuallyDrop;
 use std::sync::atomic::Ordering;
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 /// A member's configuration, from a dict, in addition to that of its node.
@@ -134,20 +135,16 @@ type EventFields = (bool, &'static str, String, u64, MemberId);
 /// The reason for which a request was refused, and whether it is temporary; `None` if it was accepted.
 type RefusalFields = Option<(String, bool)>;
 
-// SAFETY: the agent's pointers are to Aeron objects and counters, which any one thread at a time may use. It holds
-// every clone of its reference-counted frames, so they change threads together.
-unsafe impl Send for Exclusive<Agent> {}
-
 struct Member {
     control: Control,
     files: WalFiles,
     core: Option<usize>,
-    agent: Exclusive<Agent>,
+    agent: Mutex<Agent>,
 }
 
 impl Member {
     fn into_replica(self) -> Option<Replica> {
-        self.agent.into_inner().member.into_replica()
+        self.agent.into_inner().unwrap_or_else(PoisonError::into_inner).member.into_replica()
     }
 }
 
@@ -176,7 +173,7 @@ impl MemberHandle {
     }
 
     fn run(&self, py: Python<'_>) -> PyResult<u64> {
-        self.call(py, |member| match member.agent.lock().run(&member.files, &member.control, member.core)? {
+        self.call(py, |member| match lock(&member.agent).run(&member.files, &member.control, member.core)? {
             ExitReason::Stopped => Ok(0),
             ExitReason::Behind(index) => Ok(index),
         })
@@ -319,7 +316,7 @@ impl MemberHandle {
 
     fn state(&self, py: Python<'_>) -> PyResult<State> {
         self.call(py, |member| {
-            let member = &member.agent.lock().member;
+            let member = &lock(&member.agent).member;
             Ok(member.replica().map(|replica| State::of(replica, member.executed())).unwrap_or_default())
         })
     }
@@ -383,7 +380,7 @@ fn build(node_config: &NodeConfig, config: MemberConfig, mut replica: Replica) -
     let member = cluster_io::Member::new(cluster_config, epoch_config, stored, replica, connections, now());
     idle.strategy.park_at_once();
     let broadcast = node_config.broadcast(checkpointed.index);
-    let agent = Exclusive::new(Agent::new(member, ingress, peers, counters, idle, sender, broadcast));
+    let agent = Mutex::new(Agent::new(member, ingress, peers, counters, idle, sender, broadcast));
     Ok(Member { control: Control::new(unparker, checkpointed.index), files, core, agent })
 }
 

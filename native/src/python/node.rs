@@ -1,6 +1,6 @@
 //! `seriatim._core.node`. One thread runs a node, the journal thread takes blocks from it, and any thread may stop it.
 
-use super::call::{Exclusive, Shared, detached};
+use super::call::{Shared, detached, lock};
 use super::journal::AppenderHandle;
 use super::node_config::{NodeConfig, NodeParts};
 use super::replica::ReplicaHandle;
@@ -18,15 +18,12 @@ use sequencer_io::node::agent::Agent;
 use sequencer_io::node::handoff::JournalHandoff;
 use sequencer_io::node::notices::Notice;
 use std::mem::ManuallyDrop;
+use std::sync::Mutex;
 use std::time::Duration;
-
-// SAFETY: the agent's pointers are to Aeron objects and counters, which any one thread at a time may use. It holds
-// every clone of its reference-counted frames, so they change threads together.
-unsafe impl Send for Exclusive<Agent> {}
 
 struct Node {
     handoff: JournalHandoff,
-    agent: Exclusive<Agent>,
+    agent: Mutex<Agent>,
 }
 
 /// Only `close` frees the node: the garbage collector could run after the Aeron client is closed, or in a forked child.
@@ -47,14 +44,14 @@ impl NodeHandle {
     fn suspend_timers(&self, py: Python<'_>) -> PyResult<()> {
         let node = self.0.get(py)?;
         detached(py, || {
-            node.agent.lock().node.sequencer.suspend_timers();
+            lock(&node.agent).node.sequencer.suspend_timers();
             Ok(())
         })
     }
 
-    fn run(&self, py: Python<'_>) -> PyResult<()> {
+    fn run(&self, py: Python<'_>, core: Option<usize>) -> PyResult<()> {
         let node = self.0.get(py)?;
-        detached(py, || node.agent.lock().run(&node.handoff))
+        detached(py, || lock(&node.agent).run(&node.handoff, core))
     }
 
     fn append_blocks<'py>(
@@ -65,7 +62,7 @@ impl NodeHandle {
         let (node, appender) = (self.0.get(py)?, appender.map(|appender| appender.0.get(py)).transpose()?);
         let parts = |bytes: *const [u8]| (bytes.cast::<u8>() as usize, bytes.len());
         let block = detached(py, || {
-            let refused = node.handoff.append_blocks(appender.as_deref());
+            let refused = node.handoff.append_blocks(appender);
             Ok(refused.map(|block| (block.index, parts(block.bytes), parts(block.packed))))
         })?;
         // SAFETY: the agent keeps both buffers unchanged until the block is persisted; the caller uses neither after.
@@ -107,7 +104,7 @@ impl NodeHandle {
     fn state(&self, py: Python<'_>) -> PyResult<State> {
         let node = self.0.get(py)?;
         detached(py, || {
-            let sequencer = &node.agent.lock().node.sequencer;
+            let sequencer = &lock(&node.agent).node.sequencer;
             Ok(State::of(sequencer.replica(), sequencer.log_position()))
         })
     }
@@ -133,14 +130,14 @@ fn build(config: &NodeConfig, term: u64, mut replica: Replica) -> Result<Node, E
     }
     let NodeParts { sequencer: sequencer_config, assigned, users, connections, ingress, counters, idle, unparker } =
         config.parts(&mut replica)?;
-    let handoff = JournalHandoff::new(config.hot, unparker, config.broadcast(replica.log_position().index));
+    let handoff = JournalHandoff::new(durability, unparker, config.broadcast(replica.log_position().index));
     let clock = Clock::start(replica.position().time_ns);
     let mut sequencer = Sequencer::in_term(sequencer_config, replica, clock.now_ns(), term);
     assigned.iter().for_each(|assigned| sequencer.assign(assigned));
     sequencer.list_users(users, config.listed_users_only);
     let node = sequencer::node::Node::new(sequencer, Egress::new(connections, durability));
     let agent = Agent::new(node, ingress, counters, idle, clock);
-    Ok(Node { handoff, agent: Exclusive::new(agent) })
+    Ok(Node { handoff, agent: Mutex::new(agent) })
 }
 
 #[pymodule(submodule)]

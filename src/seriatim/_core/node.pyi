@@ -15,8 +15,8 @@ class Node:
     def suspend_timers(self) -> None:
         """Stamp no ticks, so that nothing scheduled happens. Call it before `run`."""
 
-    def run(self) -> None:
-        """Run in the calling thread until the node is stopped."""
+    def run(self, core: int | None) -> None:
+        """Run in the calling thread, pinned to `core`, until the node is stopped."""
 
     def append_blocks(self, appender: Appender | None) -> tuple[int, memoryview, memoryview] | None:
         """Commit blocks through `appender` until it refuses one, and return that block's index, bytes and stored form.

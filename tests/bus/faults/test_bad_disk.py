@@ -11,9 +11,9 @@ from seriatim.engine import EventKind
 from seriatim.errors import NodeFailed
 from seriatim.journal import JournalDamaged, JournalReader
 from seriatim.journal.format.layout import scan, segment_path
-from tests.bus.bus_help import flow, instrument, order, popen, send_all, small_node, stamped
+from tests.bus.bus_help import counters, flow, instrument, order, popen, send_all, small_node, stamped
 from tests.bus.failing_disk import failing_disk
-from tests.waiting import TIMEOUT_S
+from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = pytest.mark.system
 
@@ -43,6 +43,25 @@ def test_a_disk_failure_stops_the_node_and_keeps_acknowledged_commands(journal: 
             assert client.call(order(1_000_001))["kind"].tolist() == [EventKind.ACCEPTED]
         venue.stop()
     assert [command.number for command in stamped(journal)] == list(range(1, answered + 3))
+
+
+@pytest.mark.parametrize("low_latency", [False, True])
+def test_orders_are_stamped_as_they_arrive_while_a_write_hangs(journal: Path, low_latency: bool):
+    trigger = journal.with_name("hang")
+    with small_node(journal, low_latency=low_latency, environment=failing_disk(journal, trigger)) as venue:
+        config = venue.client_config(timeout_s=TIMEOUT_S)
+        with Client(config) as first, Client(config) as second:
+            senders = [first, second, first, second, second, first]
+            trigger.touch()
+            try:
+                for count, client in enumerate(senders, 1):
+                    client.submit(order(count))
+                    wait_for(lambda count=count: counters(venue.aeron_dir)["commands"] == count)
+                assert len(first.poll()) == 0
+            finally:
+                trigger.unlink()
+            first.wait_all()
+            assert [command.session for command in stamped(journal)] == [client.session for client in senders]
 
 
 @pytest.fixture(scope="module")

@@ -10,6 +10,7 @@ from seriatim import Node, NodeConfig
 from seriatim.errors import ConfigError
 from seriatim.venue.supervisor.driver import fresh_aeron_dir
 from seriatim.venue.supervisor.node import SupervisedNode
+from tests.waiting import wait_for
 
 CORES = os.sched_getaffinity(0)
 CORE = max(CORES)
@@ -24,6 +25,7 @@ def threads(pid: int) -> set[int]:
 def test_only_the_agent_runs_on_the_pinned_core_and_the_callers_affinity_is_unchanged(journal: Path):
     before = threads(os.getpid())
     with Node(NodeConfig(journal=journal, aeron_dir=fresh_aeron_dir(), core=CORE)):
+        wait_for(lambda: {CORE} in map(os.sched_getaffinity, threads(os.getpid()) - before))
         cores = {thread: os.sched_getaffinity(thread) for thread in threads(os.getpid()) - before}
         (agent,) = (t.native_id for t in threading.enumerate() if t.name == "seriatim-agent" and t.native_id in cores)
         assert cores.pop(agent) == {CORE}
@@ -36,6 +38,7 @@ def test_only_the_agent_runs_on_the_pinned_core_and_the_callers_affinity_is_unch
 @needs_two_cores
 def test_the_core_option_pins_one_thread(journal: Path):
     with SupervisedNode(journal, options=("--core", str(CORE))) as venue:
+        wait_for(lambda: {CORE} in map(os.sched_getaffinity, threads(venue.process.pid)))
         assert [os.sched_getaffinity(thread) for thread in threads(venue.process.pid)].count({CORE}) == 1
 
 

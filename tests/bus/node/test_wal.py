@@ -20,7 +20,7 @@ from seriatim.journal.storage.wal import PAGE_BYTES
 from seriatim.journal.writer import WALS_PER_SEGMENT
 from seriatim.sequencer.node import Node
 from seriatim.sequencer.node.conductor import open_writer
-from tests.bus.bus_help import flow, instrument, order, replayed, send_all, stamped
+from tests.bus.bus_help import flow, instrument, order, replayed, send_all, small_config, stamped
 from tests.waiting import wait_for
 
 SEGMENT_BYTES = 2 << 20
@@ -123,13 +123,25 @@ def test_no_order_waits_for_a_page_to_be_read_from_the_disk(journal: Path, aeron
         client.call(order(1))
         with (journal / WAL_NAME).open("rb") as wal:
             os.posix_fadvise(wal.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
-        before = journal_thread_read_bytes()
+        before = io_count("agent", "read_bytes")
         for number in range(2, PAGES // 2):
             client.call(order(number))
-        assert journal_thread_read_bytes() - before < PAGES // 4 * PAGE_BYTES
+        assert io_count("agent", "read_bytes") - before < PAGES // 4 * PAGE_BYTES
 
 
-def journal_thread_read_bytes() -> int:
-    (thread,) = (thread.native_id for thread in threading.enumerate() if thread.name == "seriatim-journal")
+@pytest.mark.parametrize(("durability", "idle_thread"), [("fsync", "journal"), ("relaxed", "agent")])
+def test_the_agent_writes_single_orders_itself_if_their_acks_wait_for_the_disk(
+    journal: Path, aeron_dir: str, durability: str, idle_thread: str
+):
+    config = small_config(journal, aeron_dir, durability=durability)
+    with Node(config), Client(ClientConfig(aeron_dir=aeron_dir)) as client:
+        for number in range(1, 11):
+            client.call(order(number))
+        wait_for(lambda: len(stamped(journal)) == 10)
+        assert io_count(idle_thread, "wchar") < PAGE_BYTES
+
+
+def io_count(thread_name: str, name: str) -> int:
+    (thread,) = (thread.native_id for thread in threading.enumerate() if thread.name == f"seriatim-{thread_name}")
     counts = dict(line.split(": ") for line in Path(f"/proc/self/task/{thread}/io").read_text().splitlines())
-    return int(counts["read_bytes"])
+    return int(counts[name])

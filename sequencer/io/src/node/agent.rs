@@ -6,6 +6,7 @@ use super::handoff::{CommitTracker, JournalHandoff};
 use super::idle::AgentIdle;
 use super::ingress::Ingress;
 use super::notices::WarningThrottle;
+use super::relief::{Duty, NextCycle, OnDuty, with_relief};
 use super::statistics::CommandStatistics;
 use crate::clock::Clock;
 use crate::error::Error;
@@ -36,6 +37,43 @@ pub struct Agent {
     warnings: WarningThrottle,
 }
 
+// SAFETY: the agent's pointers are to Aeron objects and counters, which any one thread at a time may use. It holds
+// every clone of its reference-counted frames, so they change threads together.
+unsafe impl Send for Agent {}
+
+/// An agent with its journal.
+struct NodeDuty<'a> {
+    agent: &'a mut Agent,
+    handoff: &'a JournalHandoff,
+}
+
+impl Duty for NodeDuty<'_> {
+    type End = Error;
+
+    fn relieve(&mut self) -> Result<NextCycle, Error> {
+        let work = self.agent.duty_cycle(self.handoff)?;
+        let Agent { node, idle, clock, .. } = self.agent;
+        let until_due_ns = node.due_ns().saturating_sub(clock.now_ns()).min(DETAILS_INTERVAL_NS);
+        Ok(idle.next_cycle(work, until_due_ns, node.egress.connections.must_poll()))
+    }
+}
+
+fn run_until_stopped(duty: &mut OnDuty<NodeDuty>) -> Result<(), Error> {
+    let handoff = duty.handoff;
+    while !handoff.is_stopping() {
+        let inline = duty.agent.commits.inline.take();
+        if let Some(index) = inline {
+            duty.blocking(|| handoff.append_inline(index))?;
+        }
+        let work = duty.agent.duty_cycle(handoff)?;
+        if inline.is_some() {
+            handoff.wake_followers(); // after the responses, because they may take this core
+        }
+        duty.agent.idle_after(work.max(usize::from(inline.is_some())), handoff)?;
+    }
+    duty.agent.drain(handoff)
+}
+
 impl Agent {
     /// Creates an agent, ready to run.
     pub fn new(node: Node, ingress: Ingress, counters: Counters, idle: AgentIdle, clock: Clock) -> Self {
@@ -54,9 +92,10 @@ impl Agent {
         }
     }
 
-    /// Runs until asked to stop. A panic is attributed to the command that was being executed.
-    pub fn run(&mut self, handoff: &JournalHandoff) -> Result<(), Error> {
-        let outcome = catch_unwind(AssertUnwindSafe(|| self.run_until_stopped(handoff)));
+    /// Runs until asked to stop, pinned to `core`. A panic is attributed to the command that was being executed.
+    pub fn run(&mut self, handoff: &JournalHandoff, core: Option<usize>) -> Result<(), Error> {
+        let duty = NodeDuty { agent: self, handoff };
+        let outcome = catch_unwind(AssertUnwindSafe(|| with_relief(duty, &handoff.agent, core, run_until_stopped)));
         if outcome.is_err() {
             self.persist_remaining(handoff);
         }
@@ -76,25 +115,20 @@ impl Agent {
             if self.node.persist_remaining(&mut handoff.journal(&mut self.commits, now_ns)) {
                 return;
             }
+            self.commits.inline.take().inspect(|index| handoff.pass(*index));
             self.idle.strategy.after(0);
         }
     }
 
-    fn run_until_stopped(&mut self, handoff: &JournalHandoff) -> Result<(), Error> {
-        while !handoff.is_stopping() {
-            let work = self.duty_cycle(handoff)?;
-            let (index, block) = self.node.sequencer.upcoming_block();
-            let has_packed = work == 0 && handoff.packs() && self.commits.open_block.step(index, block);
-            if has_packed {
-                continue;
-            }
-            if work == 0 && self.idle.strategy.is_parking() {
-                self.park(handoff)?;
-            } else {
-                self.idle.strategy.after(work);
-            }
+    #[inline]
+    fn idle_after(&mut self, work: usize, handoff: &JournalHandoff) -> Result<(), Error> {
+        let (index, block) = self.node.sequencer.upcoming_block();
+        match work {
+            0 if handoff.packs() && self.commits.open_block.step(index, block) => {}
+            0 if self.idle.strategy.is_parking() => self.park(handoff)?,
+            _ => self.idle.strategy.after(work),
         }
-        self.drain(handoff)
+        Ok(())
     }
 
     fn park(&mut self, handoff: &JournalHandoff) -> Result<(), Error> {
@@ -114,6 +148,7 @@ impl Agent {
         let deadline_ns = self.clock.now_ns() + LINGER_NS;
         while !handoff.is_aborted() {
             let work = self.duty_cycle(handoff)?;
+            self.commits.inline.take().inspect(|index| handoff.pass(*index));
             if self.node.is_finished() && (self.node.flush() == FlushState::Sent || self.clock.now_ns() > deadline_ns) {
                 return Ok(());
             }

@@ -1,6 +1,8 @@
 //! The handoff between the agent and the journal thread: the journal waits for a block, the agent passes it one, and
 //! the journal reports the commit. Blocks are appended to the write-ahead log here; if that fails, Python stores them.
 //! There is no queue, so the open block grows for as long as a commit takes.
+//!
+//! Under light load the agent skips the handoff, and appends the block *inline*; see [`super::relief`].
 
 use super::notices::Notices;
 use super::packed::PackedBlock;
@@ -11,14 +13,15 @@ use crate::mailbox::Mailbox;
 use aeron_io::parking::Unparker;
 use journal_io::Appender;
 use journal_io::broadcast::Transmitter;
+use messages::durability::Durability;
 use sequencer::limits::BLOCK_HEADER_BYTES;
 use sequencer::log::frame::SequencedFrame;
 use sequencer::log::stored::UNPACKED_BYTES_MAX;
 use sequencer::node::Journal;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicPtr, AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::thread::Thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// A block that the write-ahead log has not taken. Its bytes do not change until it is persisted.
 pub struct RefusedBlock {
@@ -32,16 +35,15 @@ pub struct RefusedBlock {
 
 /// The journal thread's park timeout. An agent that ends just as that thread registers may fail to wake it.
 const PARK_MAX: Duration = Duration::from_millis(500);
-/// Time that a hot journal thread busy-waits before it parks. A client that sends one command at a time has sent the
-/// next by then, and a wake-up costs a fifth of a commit.
-const BUSY_WAIT: Duration = Duration::from_micros(100);
-/// The journal thread does not busy-wait after a block larger than this: under a backlog, producers need the core.
-const BUSY_WAIT_BYTES_MAX: usize = 16 * 1024;
+/// A block is appended inline if it and its predecessor are at most this large. Its write then waits for the
+/// predecessor's execution, which at this size takes about as long as a handoff.
+const INLINE_BYTES_MAX: usize = 8 * 1024;
 
 /// State shared by the agent and the journal thread. Each method names the thread that calls it.
 pub struct JournalHandoff {
-    /// True if the journal thread yields for a while before it parks.
-    hot: bool,
+    /// True if responses wait for their commits, so that the agent loses nothing by waiting for the disk.
+    appends_inline: bool,
+    appender: OnceLock<Arc<Appender>>,
     /// True while the journal thread is ready for a block.
     is_block_requested: AtomicBool,
     index: AtomicU64,
@@ -51,7 +53,7 @@ pub struct JournalHandoff {
     /// contended.
     packed: Mutex<PackedBlock>,
     packs: AtomicBool,
-    /// The ring of committed blocks. Only the journal thread takes this lock.
+    /// The ring of committed blocks. Only the thread that has committed one takes this lock.
     broadcast: Mutex<Option<Transmitter>>,
     persisted: AtomicU64,
     /// Time at which the commit of `persisted` returned.
@@ -65,14 +67,15 @@ pub struct JournalHandoff {
     /// A reloaded user list, for the agent.
     pub users: Mailbox<UserList>,
     journal: OnceLock<Thread>,
-    agent: Unparker,
+    pub(super) agent: Unparker,
 }
 
 impl JournalHandoff {
-    /// `hot` trades processor time for latency; `agent` wakes the agent's thread.
-    pub fn new(hot: bool, agent: Unparker, broadcast: Option<Transmitter>) -> Self {
+    /// `agent` wakes the agent's thread.
+    pub fn new(durability: Durability, agent: Unparker, broadcast: Option<Transmitter>) -> Self {
         Self {
-            hot,
+            appends_inline: durability == Durability::Fsync,
+            appender: OnceLock::default(),
             is_block_requested: AtomicBool::default(),
             index: AtomicU64::default(),
             bytes: AtomicPtr::default(),
@@ -106,6 +109,19 @@ impl JournalHandoff {
 
     /// Journal: reports to the agent and to the journal's followers that its block is committed, and requests the next.
     pub fn persisted(&self, index: u64) {
+        self.report_commit(index);
+        self.agent.unpark_local();
+        self.wake_followers();
+    }
+
+    /// Wakes the journal's followers.
+    pub(super) fn wake_followers(&self) {
+        if let Some(broadcast) = self.broadcast.lock().unwrap_or_else(PoisonError::into_inner).as_mut() {
+            broadcast.wake();
+        }
+    }
+
+    fn report_commit(&self, index: u64) {
         let mut broadcast = self.broadcast.lock().unwrap_or_else(PoisonError::into_inner);
         let bytes = self.bytes.swap(std::ptr::null_mut(), Ordering::Relaxed);
         if let Some(broadcast) = broadcast.as_mut().filter(|_| !bytes.is_null()) {
@@ -116,50 +132,59 @@ impl JournalHandoff {
         self.committed_ns.store(steady_ns(), Ordering::Relaxed);
         self.persisted.store(index, Ordering::Release);
         self.is_block_requested.store(true, Ordering::Release);
-        self.agent.unpark_local();
-        if let Some(broadcast) = broadcast.as_mut() {
-            broadcast.wake();
-        }
     }
 
     /// Journal: appends blocks to the write-ahead log and returns the first that it refuses, or `None` once the agent
     /// has ended. An I/O error counts as a refusal, which `JournalWriter` retries and reports.
-    pub fn append_blocks(&self, appender: Option<&Appender>) -> Option<RefusedBlock> {
+    pub fn append_blocks(&self, appender: Option<Arc<Appender>>) -> Option<RefusedBlock> {
+        if let Some(appender) = appender {
+            self.appender.get_or_init(|| appender); // a writer creates only one
+        }
         if self.journal.set(std::thread::current()).is_ok() {
             self.is_block_requested.store(true, Ordering::Release);
         }
-        let mut should_busy_wait = self.hot && self.length.load(Ordering::Relaxed) <= BUSY_WAIT_BYTES_MAX;
-        let mut busy_wait_until = Instant::now() + BUSY_WAIT;
         loop {
             let index = self.index.swap(0, Ordering::Acquire);
             if index != 0 {
-                let (bytes, length) = (self.bytes.load(Ordering::Relaxed), self.length.load(Ordering::Relaxed));
-                // SAFETY: the agent keeps the block's bytes alive and unchanged until it is persisted.
-                let block = unsafe { std::slice::from_raw_parts(bytes, length) };
-                let packed = self.stored_form(index, block);
-                // SAFETY: the agent swaps the packed block only after this one is persisted.
-                let stored = unsafe { &*packed };
-                let Some(appender) = appender.filter(|appender| appender.append(stored, length).unwrap_or(false))
-                else {
-                    return Some(RefusedBlock { index, bytes: block, packed });
-                };
-                appender.publish(); // first, so that a reader finds every acknowledged command
-                self.persisted(index);
-                should_busy_wait = self.hot && length <= BUSY_WAIT_BYTES_MAX;
-                busy_wait_until = Instant::now() + BUSY_WAIT;
+                match self.append(index) {
+                    Ok(()) => self.persisted(index),
+                    Err(refused) => return Some(refused),
+                }
             }
             if self.ended.load(Ordering::Acquire) {
                 return None;
             }
-            if should_busy_wait && Instant::now() < busy_wait_until {
-                std::thread::yield_now();
-            } else {
-                std::thread::park_timeout(PARK_MAX);
-            }
+            std::thread::park_timeout(PARK_MAX);
         }
     }
 
-    /// Journal: returns the block as it is stored. The lock is released, so that the agent can swap in the next block
+    /// Agent: commits the [`CommitTracker::inline`] block, and wakes nobody. The journal thread gets a refused one.
+    pub(super) fn append_inline(&self, index: u64) {
+        match self.append(index) {
+            Ok(()) => self.report_commit(index),
+            Err(_) => self.pass(index),
+        }
+    }
+
+    /// Agent: passes the current block to the journal thread.
+    pub(super) fn pass(&self, index: u64) {
+        self.index.store(index, Ordering::Release);
+        self.journal.get().inspect(|journal| journal.unpark());
+    }
+
+    fn append(&self, index: u64) -> Result<(), RefusedBlock> {
+        let (bytes, length) = (self.bytes.load(Ordering::Relaxed), self.length.load(Ordering::Relaxed));
+        // SAFETY: the agent keeps the block's bytes alive and unchanged until it is persisted.
+        let block = unsafe { std::slice::from_raw_parts(bytes, length) };
+        let packed = self.stored_form(index, block);
+        // SAFETY: the agent swaps the packed block only after this one is persisted.
+        let stored = unsafe { &*packed };
+        let appender = self.appender.get().filter(|appender| appender.append(stored, length).unwrap_or(false));
+        // Published before it is reported, so that a reader finds every acknowledged command.
+        appender.map(|appender| appender.publish()).ok_or(RefusedBlock { index, bytes: block, packed })
+    }
+
+    /// Returns the block as it is stored. The lock is released, so that the agent can swap in the next block
     /// as soon as this one is persisted.
     fn stored_form(&self, index: u64, block: &[u8]) -> *const [u8] {
         if !self.packs() || block.len() <= UNPACKED_BYTES_MAX {
@@ -238,6 +263,8 @@ pub struct CommitTracker {
     pub wake: LatencyHistogram,
     /// The part of the open block that has been packed so far.
     pub open_block: PackedBlock,
+    /// The index of a block that the agent must append or pass on after its duty cycle.
+    pub(super) inline: Option<u64>,
 }
 
 /// The agent's view of the journal thread.
@@ -281,10 +308,13 @@ impl Journal for JournalThread<'_> {
             std::mem::swap(&mut *packed, &mut commits.open_block);
         }
         handoff.bytes.store(block.as_ptr().cast_mut(), Ordering::Relaxed);
-        handoff.length.store(block.len(), Ordering::Relaxed);
+        let previous_bytes = handoff.length.swap(block.len(), Ordering::Relaxed);
         handoff.is_block_requested.store(false, Ordering::Relaxed);
-        handoff.index.store(index, Ordering::Release);
-        handoff.journal.get().inspect(|journal| journal.unpark());
+        if handoff.appends_inline && previous_bytes.max(block.len()) <= INLINE_BYTES_MAX {
+            commits.inline = Some(index);
+        } else {
+            handoff.pass(index);
+        }
     }
 
     #[inline]

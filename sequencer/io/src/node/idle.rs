@@ -1,5 +1,6 @@
 //! The idle strategy of a node's or member's agent: one park until its next deadline, unless it must poll.
 
+use super::relief::NextCycle;
 use aeron_io::idle::IdleStrategy;
 use aeron_io::images::Images;
 use std::time::Duration;
@@ -17,6 +18,16 @@ impl AgentIdle {
     /// `images` are those of the agent's Aeron client.
     pub fn new(strategy: IdleStrategy, images: Images, poll_max: Duration) -> Self {
         Self { strategy, images, poll_max }
+    }
+
+    /// Like [`AgentIdle::park`], but only returns the timeout, for the relief thread.
+    pub fn next_cycle(&mut self, work: usize, until_due_ns: i64, must_poll: bool) -> NextCycle {
+        let limit = if work > 0 { Duration::ZERO } else { self.images.park_limit() };
+        if limit == Duration::MAX && until_due_ns > 0 && !must_poll {
+            NextCycle::Timer(Duration::from_nanos(until_due_ns as u64))
+        } else {
+            NextCycle::Poll(limit.min(self.poll_max))
+        }
     }
 
     /// Parks after a duty cycle without work. It backs off from a short park if the agent `must_poll`, if a sender does
