@@ -94,9 +94,11 @@ impl Engine {
     #[inline(always)]
     pub fn prefetch(&mut self, hint: Option<PrefetchHint>) {
         if self.funds.has_many_wallets() {
-            // The wallets also push the table of sessions out of the cache.
-            hint.inspect(|hint| self.users.prefetch(hint.session));
-            self.funds.prefetch_wallets(hint, |instrument| self.books.find(instrument));
+            if self.funds.should_prefetch(self.last_order_id) {
+                // The wallets also push the table of sessions out of the cache.
+                hint.inspect(|hint| self.users.prefetch(hint.session));
+                self.funds.prefetch_wallets(hint, |instrument| self.books.find(instrument));
+            }
             if !self.has_large_books() {
                 return;
             }
@@ -171,8 +173,8 @@ impl Engine {
         self.end_frame(events);
     }
 
-    /// Executes rows in order, like [`Engine::apply`] but with prefetching for large books. Calls `on_events` with each
-    /// row's index and events. `events` is a scratch buffer.
+    /// Executes rows in order, like [`Engine::apply`] but with prefetching for large books and many wallets. Calls
+    /// `on_events` with each row's index and events. `events` is a scratch buffer.
     pub fn apply_rows(
         &mut self,
         commands: &[CommandRow],

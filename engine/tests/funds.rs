@@ -138,7 +138,7 @@ fn many_wallets_are_prefetched_only_while_funded_orders_arrive() {
     let mut venue = FundedEngine::new();
     (0..5_000).for_each(|account| venue.deposit(wallet(account, "Q"), 1).unwrap());
     venue.order(0, Side::Buy, Some(1), 1).unwrap();
-    assert!(venue.engine.should_prefetch());
+    assert!(venue.engine.should_prefetch() && advances_wallet_prefetcher(&mut venue.engine));
     let size = Decimal { mantissa: 1, exponent: 0 };
     let terms = Instrument { id: 2, symbol: name("OAK"), tick_size: size, lot_size: size };
     venue.apply(Command::DefineInstrument(terms)).unwrap();
@@ -155,6 +155,20 @@ fn many_wallets_are_prefetched_only_while_funded_orders_arrive() {
     };
     (0..100).for_each(|_| venue.apply(Command::New(order)).unwrap());
     assert!(!venue.engine.should_prefetch());
+    for cl_ord_id in 10..9_000 {
+        venue.apply(Command::New(NewOrder { cl_ord_id, time_in_force: TimeInForce::GoodTillCancel, ..order })).unwrap();
+    }
+    assert!(venue.engine.should_prefetch() && !advances_wallet_prefetcher(&mut venue.engine));
+}
+
+/// Returns true if a hint reaches the wallet prefetcher, whose state shows only in the debug output.
+fn advances_wallet_prefetcher(engine: &mut Engine) -> bool {
+    let state = |engine: &Engine| {
+        format!("{engine:?}").split_once("WalletPrefetcher").unwrap().1.split_once('}').unwrap().0.to_owned()
+    };
+    let before = state(engine);
+    engine.prefetch(None);
+    state(engine) != before
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Announces upcoming commands to the engine, so that it can prefetch their data. Only large books need it.
+//! Announces upcoming commands to the engine, so that it can prefetch for large books and many wallets.
 
 use crate::log::block::Frames;
 use engine::{Engine, LOOKAHEAD};
@@ -9,7 +9,7 @@ pub(crate) struct FramePrefetcher<'a> {
 }
 
 impl<'a> FramePrefetcher<'a> {
-    /// Announces the first frames to the engine. Returns `None` if its books are too small to benefit.
+    /// Announces the first frames to the engine. Returns `None` if it would not benefit.
     #[inline]
     pub fn new(frames: &'a [u8], engine: &mut Engine) -> Option<Self> {
         let mut prefetcher = engine.should_prefetch().then_some(Self { upcoming: Frames { rest: frames } })?;
