@@ -17,7 +17,6 @@ from seriatim.errors import SeriatimError
 from seriatim.gateways.http import schema
 from seriatim.gateways.http.auth import Authenticator
 from seriatim.gateways.http.body import BodyReader
-from seriatim.gateways.http.connection import FastPath
 from seriatim.gateways.http.errors import HttpError
 from seriatim.gateways.http.market_data import MarketDataServer
 from seriatim.gateways.http.page import PageRoutes
@@ -57,10 +56,8 @@ def make_app(
     auth: Authenticator,
     *,
     reader: SessionReader,
-) -> tuple[ASGIApp, FastPath]:
-    """Build the application and the fast path for orders. `venue` must be connected; the caller manages `bodies` and
-    `market_data`.
-    """
+) -> ASGIApp:
+    """Build the application. `venue` must be connected; the caller manages `bodies` and `market_data`."""
     trading = TradingRoutes(auth, venue, reader, bodies)
     # This also removes FastAPI's documentation pages, whose third-party scripts could read API keys.
     app = FastAPI(title="Seriatim", version="1", description=DESCRIPTION, openapi_url=None)
@@ -84,9 +81,8 @@ def make_app(
     app.add_exception_handler(SeriatimError, _on_venue_error)
     app.add_exception_handler(HTTPException, _on_no_route)
     if config.origins:
-        cors = CORSMiddleware(app, list(config.origins), allow_methods=["*"], allow_headers=["*"], max_age=3_600)
-        return cors, trading.place_on_fast_path
-    return app, trading.place_on_fast_path
+        return CORSMiddleware(app, list(config.origins), allow_methods=["*"], allow_headers=["*"], max_age=3_600)
+    return app
 
 
 def check_parameters(request: Request) -> None:

@@ -4,12 +4,12 @@ import asyncio
 
 from starlette.requests import HTTPConnection
 
+from seriatim._core.http_server import Throttle
 from seriatim.gateways.http.cluster_keys import credential_of
 from seriatim.gateways.http.errors import HttpError, key_revoked
 from seriatim.gateways.http.key_directory import Owner
 from seriatim.gateways.http.key_sessions import USER_SESSION_NAME, default_name
 from seriatim.gateways.http.keys import ApiKey, Scope, hash_of
-from seriatim.gateways.http.throttle import Throttle
 
 Headers = list[tuple[bytes, bytes]]
 """ASGI headers, with lower-case names."""
@@ -49,6 +49,7 @@ class KeyHolder:
         self.may_trade = Scope.TRADE in key.scopes
         self.is_limited = bool(key.requests_per_second or key.orders_per_second)
         self._requests, self._orders = Throttle(key.requests_per_second), Throttle(key.orders_per_second)
+        self.throttles = self._requests, self._orders
 
     def check_scope(self, scope: Scope | None) -> None:
         """Raise HttpError unless the key has this scope. None accepts any key."""
@@ -92,6 +93,13 @@ class Authenticator:
         """Authenticate a request, check its scope (None accepts any key) and count it. Raises HttpError."""
         return _admit(self._authenticate(connection), scope)
 
+    def authorize_order(self, connection: HTTPConnection) -> KeyHolder:
+        """Authorize a new or changed order, and count the request unless the dispatcher has. Raises HttpError."""
+        caller = self.authorize_cancel(connection)
+        if not connection.state.is_counted:
+            caller.take_request()
+        return caller
+
     def authorize_cancel(self, connection: HTTPConnection) -> KeyHolder:
         """Authorize a cancel, which rate limits neither refuse nor count."""
         caller = self._authenticate(connection)
@@ -104,10 +112,6 @@ class Authenticator:
             if caller.key.name == name:
                 return caller.owner
         raise HttpError(404, "unknown_key", f"this gateway has no API key with the name {name!r}")
-
-    def cached(self, value: bytes) -> KeyHolder | None:
-        """Return the holder of an Authorization header that has authenticated before. Checks neither scope nor rate."""
-        return self._by_header.get(value)
 
     def authorize_key(self, secret: str, scope: Scope | None) -> KeyHolder:
         """Authorize a key that was not sent in a header. Raises HttpError."""

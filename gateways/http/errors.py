@@ -1,5 +1,6 @@
 """Error responses: a stable code for programs and a message for people."""
 
+from seriatim._core import http_orders as native
 from seriatim.engine.reasons import reject_text
 from seriatim.errors import SeriatimError
 from seriatim.schemas import RejectReason
@@ -57,7 +58,7 @@ def symbol_unverified() -> HttpError:
 
 def venue_busy() -> HttpError:
     """Return the error for a request while the venue is overloaded."""
-    return HttpError(503, "venue_busy", "the venue is busy; nothing was done, try again", retry_after_s=1.0)
+    return HttpError(*native.venue_busy(), retry_after_s=1.0)
 
 
 def history_changed(advice: str) -> HttpError:

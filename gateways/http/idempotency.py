@@ -23,7 +23,7 @@ from seriatim.gateways.http.key_probe import (
     result_of,
 )
 from seriatim.gateways.http.native_orders import Prepared, Result, reject_reason
-from seriatim.gateways.http.trading_session import ResultCallback, TradingSession
+from seriatim.gateways.http.trading_session import TradingSession
 from seriatim.schemas import RejectReason
 
 KEY_LENGTH_MAX = 255
@@ -36,21 +36,6 @@ def key_of(header: bytes | None) -> str | None:
     if not 0 < len(header) <= KEY_LENGTH_MAX:
         raise HttpError(422, "invalid_request", f"an Idempotency-Key must have 1 to {KEY_LENGTH_MAX} characters")
     return header.decode("latin-1")
-
-
-def place(trader: TradingSession, command: bytes, request: bytes, key: str | None, on_result: ResultCallback) -> None:
-    """Send the order of a fast path request, and call `on_result` with its result."""
-    if key is None:
-        trader.submit_with_callback(command, None, on_result)
-        return
-
-    def search_if_reused(result: Result) -> None:
-        if is_reused(result):
-            trader.find_original(request.partition(b"\r\n\r\n")[2], key, on_result)
-        else:
-            on_result(result)
-
-    trader.submit_with_callback(command, key, search_if_reused)
 
 
 def was_valid(trader: TradingSession, body: bytes, key: str | None) -> bool:

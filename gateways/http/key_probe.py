@@ -9,16 +9,14 @@ import asyncio
 import hashlib
 from collections.abc import Callable
 
+from seriatim._core.http_orders import no_op
 from seriatim.client._origin import KEY_LIFE_S
 from seriatim.gateways.http.errors import HttpError, rejected, venue_busy
 from seriatim.gateways.http.native_orders import OrderTracker, Prepared, Result, reject_reason
-from seriatim.schemas import Boolean, RejectReason, SetNumbers
+from seriatim.schemas import RejectReason
 
-SCHEMA_VERSION_OF_KEYS = 5
-"""The schema version in the header of commands that have a key, as in `engine/src/logic.rs`."""
-_NO_OP_COMMAND = SetNumbers(next_in=None, restarts=Boolean.FALSE).encode()
-NO_OP = _NO_OP_COMMAND[:6] + SCHEMA_VERSION_OF_KEYS.to_bytes(2, "little") + _NO_OP_COMMAND[8:]
-"""A no-op command. Its header has `SCHEMA_VERSION_OF_KEYS`, which keeps its checksum stable across upgrades."""
+NO_OP = no_op()
+"""A command without effect, whose checksum is stable across upgrades."""
 PROBE_LIFE_S = 1e-9
 """Lifetime of a key that is only probed, so that it expires at once."""
 

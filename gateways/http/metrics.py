@@ -5,14 +5,17 @@ import time
 
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
+from seriatim._core.http_server import Dispatcher
 from seriatim.metrics.counters import Counts, Times
 
 
 class RequestMetrics:
     """ASGI middleware that records the metrics."""
 
-    def __init__(self, app: ASGIApp, counts: Counts) -> None:
+    def __init__(self, app: ASGIApp, counts: Counts, dispatcher: Dispatcher) -> None:
         self._app, self._counts, self._times = app, counts, Times(counts, "request")
+        self._dispatcher = dispatcher
+        dispatcher.set_latency_bounds(self._times.bounds_ns)
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Measure a request, or count a WebSocket while it is open."""
@@ -35,12 +38,14 @@ class RequestMetrics:
         try:
             await self._app(scope, receive, record_status)
         finally:
-            self.count(status, started_ns)
+            counts[label(status)] += 1
+            self._times.add(time.perf_counter_ns() - started_ns)
 
-    def count(self, status: int, started_ns: int) -> None:
-        """Record the response to a request that arrived at `started_ns` (`time.perf_counter_ns`)."""
-        self._counts[label(status)] += 1
-        self._times.add(time.perf_counter_ns() - started_ns)
+    def collect(self) -> None:
+        """Add the requests that have bypassed the application."""
+        for (status, bucket), (count, sum_ns) in self._dispatcher.take_counts().items():
+            self._counts[label(status)] += count
+            self._times.add_to_bucket(bucket, count, sum_ns)
 
 
 @functools.cache

@@ -2,11 +2,7 @@
 responses.
 """
 
-import functools
-from enum import IntEnum
 from typing import NamedTuple
-
-import numpy as np
 
 from seriatim._core import http_orders as native
 from seriatim.engine import EventKind
@@ -35,10 +31,6 @@ class CommandResult(NamedTuple):
     """For a retry, the seq of the original command."""
 
 
-_result_of = functools.partial(tuple.__new__, CommandResult)
-"""Equivalent of `CommandResult._make` that avoids a Python-level call for each order."""
-
-
 Result = CommandResult | HttpError
 
 
@@ -61,35 +53,11 @@ def accepted(result: Result) -> CommandResult:
     return result
 
 
-class Received(IntEnum):
-    """The classification of the bytes that a connection has received."""
-
-    OTHER = 0
-    ORDER = 1
-    INCOMPLETE = 2
-    """A prefix of a possible order."""
-
-
-class OrderHeaders(NamedTuple):
-    """The relevant headers of an order request. The order itself stays in the codec."""
-
-    authorization: bytes
-    key: bytes | None
-    """The Idempotency-Key."""
-
-
 class OrderCodec(native.OrderCodec):
     """The event loop's native parser and encoder."""
 
     def __init__(self) -> None:
         self.set_rejects({reason: rejected(reason).fields() for reason in RejectReason})
-
-    def read(self, data: bytes) -> OrderHeaders | Received:
-        """Return the headers if these bytes are a plain order request; otherwise their classification."""
-        parsed = self.parse_request(data)
-        if isinstance(parsed, tuple):
-            return OrderHeaders(*parsed)
-        return Received.INCOMPLETE if parsed else Received.OTHER
 
 
 class OrderTracker(native.OrderTracker):
@@ -115,11 +83,6 @@ class OrderTracker(native.OrderTracker):
         if isinstance(command := _prepared(parsed), HttpError):
             raise command
         return command
-
-    def on_events(self, events: np.ndarray) -> list[CommandResult] | None:
-        """Apply events and return the results of the commands that they complete, or None if events were missed."""
-        results = self.apply_events(events)
-        return None if results is None else list(map(_result_of, results))
 
 
 def _prepared(parsed: bytes | tuple[int, str, str] | int) -> Prepared:

@@ -5,9 +5,9 @@ from collections import OrderedDict
 
 from starlette.requests import Request
 
+from seriatim._core.http_server import Throttle
 from seriatim.gateways.http.errors import HttpError
 from seriatim.gateways.http.settings import PublicAccess
-from seriatim.gateways.http.throttle import Throttle
 
 ADDRESSES_MAX = 20_000
 """Maximum number of tracked addresses. Evicting the oldest is harmless: its token bucket refills in a second, and the

@@ -5,8 +5,6 @@ import ssl
 import threading
 from functools import partial
 
-import uvicorn
-
 from seriatim.cluster.settings.gateways.view import GatewayView
 from seriatim.gateways.credentials.follower import CredentialFollower
 from seriatim.gateways.http.auth import Authenticator
@@ -21,27 +19,23 @@ RELEASE_TIMEOUT_S = 1.5
 
 
 class GatewayReload:
-    """Applies reloaded settings. Create it before the server starts, because it installs the server's TLS context.
-    Raises ConfigError.
-    """
+    """Applies reloaded settings. `transports` are the open connections. Raises ConfigError."""
 
     def __init__(
         self,
         config: HttpConfig,
-        server: uvicorn.Server,
+        transports: set[asyncio.Transport],
         auth: Authenticator,
         venue: VenueLink,
         market_data: MarketDataServer,
         *,
         follower: CredentialFollower,
     ) -> None:
-        self._config, self._server, self._auth = config, server, auth
+        self._config, self._transports, self._auth = config, transports, auth
         self._venue, self._market_data = venue, market_data
-        self._context = SwitchingContext(ssl.PROTOCOL_TLS_SERVER)
+        self.tls_context = SwitchingContext(ssl.PROTOCOL_TLS_SERVER)
         if config.tls is not None:
-            self._context.switch_to(LoadedTls(config.tls))
-            server.config.load()  # otherwise uvicorn loads it at startup, which overwrites `ssl`
-            server.config.ssl = self._context
+            self.tls_context.switch_to(LoadedTls(config.tls))
         self._follower, self._tasks = follower, set[asyncio.Task[None]]()
         self._loop, self._loop_thread = asyncio.get_running_loop(), threading.current_thread()
         if follower.is_cluster:
@@ -51,7 +45,7 @@ class GatewayReload:
     def apply(self, config: HttpConfig) -> None:
         """Apply these settings, from any thread. Nothing changes if it raises ConfigError. Raises NoAnswer."""
         check_gateway_reload(self._config, config, RELOADABLE)
-        tls = None if config.tls is None else LoadedTls(config.tls, self._context.current)
+        tls = None if config.tls is None else LoadedTls(config.tls, self.tls_context.current)
         self._follower.reload(config.venue, listed_keys(config), partial(self._apply_in_loop, config, tls))
         if self._follower.is_cluster:  # a newer view may have overtaken the one that was applied
             self._loop.call_soon_threadsafe(self._follow)
@@ -83,7 +77,7 @@ class GatewayReload:
         self._tasks.add(task := asyncio.create_task(self._confirm()))
         task.add_done_callback(self._tasks.discard)
         if tls is not None:
-            self._context.switch_to(tls)
-            for transport in [connection.transport for connection in self._server.server_state.connections]:
-                if not transport.is_closing() and self._context.refuses(transport.get_extra_info("ssl_object")):
+            self.tls_context.switch_to(tls)
+            for transport in list(self._transports):
+                if not transport.is_closing() and self.tls_context.refuses(transport.get_extra_info("ssl_object")):
                     transport.abort()

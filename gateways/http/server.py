@@ -3,14 +3,13 @@
 import asyncio
 import functools
 import gc
-import logging
 import socket
-from collections.abc import Awaitable, Callable, Iterator
-from contextlib import contextmanager
+import ssl
+from collections.abc import Awaitable, Callable
+from contextlib import closing
+from email.utils import formatdate
 from pathlib import Path
-from typing import Any
 
-import uvicorn
 import uvloop
 
 from seriatim._common.log import Log
@@ -20,9 +19,9 @@ from seriatim.gateways.async_waiting import run_until
 from seriatim.gateways.credentials.follower import CredentialFollower
 from seriatim.gateways.http.app import make_app
 from seriatim.gateways.http.auth import Authenticator
-from seriatim.gateways.http.body import BYTES_MAX, BodyReader
+from seriatim.gateways.http.body import BodyReader
 from seriatim.gateways.http.cluster_keys import effective_keys, listed_keys
-from seriatim.gateways.http.connection import connection_class
+from seriatim.gateways.http.connection import Connection, Connections
 from seriatim.gateways.http.key_directory import KeyDirectory
 from seriatim.gateways.http.market_data import MarketDataServer
 from seriatim.gateways.http.metrics import RequestMetrics
@@ -30,50 +29,12 @@ from seriatim.gateways.http.reload import GatewayReload
 from seriatim.gateways.http.session_reader import SessionReader
 from seriatim.gateways.http.settings import HttpConfig
 from seriatim.gateways.http.venue_link import VenueLink
-from seriatim.gateways.settings import address_of, open_listening_socket
+from seriatim.gateways.settings import BACKLOG, address_of, open_listening_socket
 from seriatim.metrics.counters import Counts
 
 log = Log("seriatim.http")
 
-SHUTDOWN_TIMEOUT_S = 5
-"""Time that the gateway waits at shutdown for requests in progress."""
-
 OnReloadable = Callable[[Callable[[HttpConfig], None]], None]
-
-
-class _Loop(uvloop.Loop):
-    """Applies `silence-s` to TLS handshakes, which end before uvicorn sees a connection."""
-
-    def __init__(self, silence_s: float) -> None:
-        super().__init__()
-        self._silence_s = silence_s
-
-    async def create_server(self, *arguments: Any, **options: Any) -> Any:
-        """Create a server with the TLS timeouts set."""
-        if options.get("ssl") is not None:
-            options |= {"ssl_handshake_timeout": self._silence_s, "ssl_shutdown_timeout": self._silence_s}
-        return await super().create_server(*arguments, **options)
-
-
-class _Server(uvicorn.Server):
-    """A uvicorn server that runs until `ended()`, calls `tick` once a second, and leaves signals to the caller."""
-
-    def __init__(self, config: uvicorn.Config, ended: Callable[[], bool], tick: Callable[[], None]) -> None:
-        super().__init__(config)
-        self._ended, self._tick = ended, tick
-
-    async def main_loop(self) -> None:
-        """Replace uvicorn's loop, which polls ten times a second."""
-
-        async def tick() -> None:
-            await self.on_tick(0)  # renews the Date header
-            self._tick()
-
-        await run_until(self._ended, tick, may_block=True)  # a reload waits for the cluster
-
-    @contextmanager
-    def capture_signals(self) -> Iterator[None]:
-        yield
 
 
 def serve(
@@ -94,7 +55,7 @@ def serve(
     with (
         open_listening_socket(config.listen) as listener,
         MarketDataServer(config) as market_data,
-        asyncio.Runner(loop_factory=functools.partial(_Loop, config.silence_s)) as runner,
+        asyncio.Runner(loop_factory=uvloop.new_event_loop) as runner,
         CredentialFollower("http", config.venue, listed_keys(config), _file) as follower,
     ):
         host, port = listener.getsockname()[:2]
@@ -127,6 +88,18 @@ async def _run_startup_step(step: Callable[[], Awaitable[None]], ended: Callable
     return False
 
 
+async def _listen(listener: socket.socket, connections: Connections, tls: ssl.SSLContext | None) -> asyncio.Server:
+    timeout_s = None if tls is None else connections.silence_s
+    return await asyncio.get_running_loop().create_server(
+        functools.partial(Connection, connections),
+        sock=listener,
+        backlog=BACKLOG,
+        ssl=tls,
+        ssl_handshake_timeout=timeout_s,
+        ssl_shutdown_timeout=timeout_s,
+    )
+
+
 async def _serve(
     config: HttpConfig,
     listener: socket.socket,
@@ -139,13 +112,14 @@ async def _serve(
     follower: CredentialFollower,
     on_keys: Callable[[KeyDirectory], None],
 ) -> None:
-    def tick() -> None:
+    async def tick() -> None:
+        venue.dispatcher.tick(formatdate(usegmt=True))
+        metrics.collect()
         bodies.cancel_timed_out()
         counts["subscribers"], counts["subscribers let go"] = market_data.subscriber_counts()
         counts["connected"] = not venue.is_unreachable
         counts.write()
 
-    logging.getLogger("uvicorn.error").setLevel(logging.ERROR)  # do not log malformed requests
     venue, bodies = VenueLink(config.venue, config.outage_timeout_s), BodyReader()
     if not await _run_startup_step(venue.start, ended, retries=bool(config.venue.members)):
         return
@@ -158,35 +132,22 @@ async def _serve(
             return
         tls = config.tls
         auth = Authenticator(venue.directory.keys)
-        app, fast_path = make_app(config, venue, bodies, market_data, auth, reader=reader)
-        metrics = RequestMetrics(app, counts)
-        server = _Server(
-            uvicorn.Config(
-                metrics,
-                http=connection_class(fast_path, metrics, market_data.address if tls is None else None),
-                ws="websockets-sansio",
-                ws_max_size=BYTES_MAX,
-                ws_per_message_deflate=False,  # compression costs more time than it saves
-                lifespan="off",
-                log_config=None,
-                access_log=False,
-                server_header=False,
-                proxy_headers=False,
-                timeout_keep_alive=config.silence_s,
-                timeout_graceful_shutdown=SHUTDOWN_TIMEOUT_S,
-            ),
-            ended,
-            tick,
-        )
+        app = make_app(config, venue, bodies, market_data, auth, reader=reader)
+        metrics = RequestMetrics(app, counts, venue.dispatcher)
+        connections = Connections(metrics, venue.dispatcher, config.silence_s, None if tls else market_data.address)
         on_keys(venue.directory)
-        on_reloadable(GatewayReload(config, server, auth, venue, market_data, follower=follower).apply)
+        reload = GatewayReload(config, connections.transports, auth, venue, market_data, follower=follower)
+        on_reloadable(reload.apply)
         host, port = address_of(config.listen)[0], listener.getsockname()[1]  # a certificate may name no IP address
         address = f"{'http' if tls is None else 'https'}://{f'[{host}]' if ':' in host else host}:{port}"
         market = "nowhere" if market_data.address is None else "{}:{}".format(*market_data.address)
         log.info("gateway started", address=address, market_data=market, venue=" ".join(config.venue.ingress_channels))
         gc.freeze()  # scanning all imported objects would stall orders for 20 ms or more
         on_start({"address": address, "market_data": market})
-        await server.serve(sockets=[listener])
+        venue.dispatcher.tick(formatdate(usegmt=True))
+        with closing(await _listen(listener, connections, reload.tls_context if tls else None)):
+            await run_until(ended, tick, may_block=True)  # a reload waits for the cluster
+        await connections.shut_down()
     finally:
         follower.on_change = None
         await reader.close()

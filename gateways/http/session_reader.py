@@ -165,7 +165,7 @@ class SessionReader:
             fetched = self._threads.submit(fetch_events, self._venue.config, self._venue.recorder_pool, view, events)
             for rows, commands in await asyncio.wrap_future(fetched):  # applied here, because requests use the view
                 view.orders.replay(rows, commands)
-            view.orders.on_events(np.empty(0, EVENT))  # settles the costs, which a replay defers
+            view.orders.apply_events(np.empty(0, EVENT))  # settles the costs, which a replay defers
         return view
 
     async def _load(self, owner: Owner, session: GatewaySession) -> SessionView:

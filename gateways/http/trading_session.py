@@ -1,9 +1,8 @@
 """An owner's session in the event loop: sends commands, and matches results and events to them."""
 
 import asyncio
-import math
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import partial
 from itertools import takewhile
 from typing import Any
@@ -11,6 +10,7 @@ from typing import Any
 import numpy as np
 
 from seriatim._common.limits import FIRST_GENERATION, IDS_PER_GENERATION
+from seriatim._core.http_server import Dispatcher
 from seriatim.client import LinkSession
 from seriatim.engine import EventKind
 from seriatim.errors import NoAnswer
@@ -18,6 +18,7 @@ from seriatim.gateways.http.batches import Batch, Batches
 from seriatim.gateways.http.cancel_on_disconnect import CancelOnDisconnect
 from seriatim.gateways.http.errors import HttpError, history_changed, outcome_unknown, venue_busy
 from seriatim.gateways.http.key_probe import original_result
+from seriatim.gateways.http.keys import ApiKey
 from seriatim.gateways.http.native_orders import CommandResult, OrderCodec, OrderTracker, accepted
 
 COMMAND_TIMEOUT_S = 10.0
@@ -60,15 +61,21 @@ class TradingSession:
     """A logged-on session, with its order state."""
 
     def __init__(
-        self, session: LinkSession, connection: int, enqueue: Callable[[PendingCommand], None], codec: OrderCodec
+        self,
+        session: LinkSession,
+        connection: int,
+        enqueue: Callable[[PendingCommand], None],
+        codec: OrderCodec,
+        dispatcher: Dispatcher,
     ) -> None:
-        self.session, self._enqueue = session, enqueue
+        self.session, self._enqueue, self._dispatcher = session, enqueue, dispatcher
+        self.slot = session._session.slot
         self.connection = connection
         """The link's connection on which the session first logged on."""
         self.credentials = frozenset[bytes]((b"",))
         """Those of the keys that may send commands. A cluster ends the logon when it revokes one of them."""
         self.orders = OrderTracker(codec)
-        self.batches = Batches(session, self.orders)
+        self.batches = Batches(dispatcher, self.slot, self.orders)
         self.cancel_on_disconnect = CancelOnDisconnect(session, self._execute)
         self.id, self.generation, self._next_in = session.session, session.generation, session.next_in
         self._outcome_base = 0 if self.generation == FIRST_GENERATION else self.generation * IDS_PER_GENERATION
@@ -88,14 +95,20 @@ class TradingSession:
     @property
     def may_have_orders(self) -> bool:
         """True if the session has a live order, or a command without a result."""
-        is_waiting = bool(self._in_flight) or not self.batches.is_empty or None in self._timed_out.values()
+        is_waiting = bool(self._in_flight) or self.orders.has_batches or None in self._timed_out.values()
         return is_waiting or self.orders.has_live_orders
+
+    def route(self, key: ApiKey) -> tuple[bytes, int]:
+        """Return the dispatcher's name for a key that trades in this session."""
+        return bytes.fromhex(key.hash), self.slot
 
     def finish_replay(self) -> None:
         """Apply the buffered events, once the history has been replayed."""
         buffered, self._buffered = self._buffered or [], None
         for events in buffered:
             self.on_events(events)
+        if not self.is_logged_off:
+            self._dispatcher.add_session(self.slot, self.orders)
         self.cancel_on_disconnect.resume(self._next_in, has_live_orders=self.orders.has_live_orders)
 
     def on_events(self, events: np.ndarray) -> bool:
@@ -103,17 +116,20 @@ class TradingSession:
         if self._buffered is not None:
             self._buffered.append(events)
             return EventKind.EVENTS_MISSED not in events["kind"]
-        results = self.orders.on_events(events)
+        return self.on_results(self.orders.apply_events(events))
+
+    def on_results(self, results: Sequence[tuple[int, ...]] | None) -> bool:
+        """Handle the results of events that have been applied. Return False if events were missed."""
         if results is None:
             return False
-        for result in results:
+        for result in map(CommandResult._make, results):
             pending = self._in_flight.pop(result.number, None)
             if pending is not None:
                 pending.on_result(result)
             elif result.number in self._timed_out:
                 self._timed_out[result.number] = result
         for number, order, key in self.orders.take_reused():
-            self.find_original(order.encode(), key.encode().decode("latin-1"), partial(self.batches.finish, number))
+            self._find_original(order.encode(), key.encode().decode("latin-1"), partial(self.batches.finish, number))
         self.batches.deliver()
         self.cancel_on_disconnect.confirm_logon()
         self._wake()
@@ -138,7 +154,7 @@ class TradingSession:
         """Send a command, and call `on_result` once with its result or HttpError."""
         self._enqueue(PendingCommand(self, message, key, on_result, key_life_s))
 
-    def find_original(self, order: bytes, key: str, on_result: ResultCallback) -> None:
+    def _find_original(self, order: bytes, key: str, on_result: ResultCallback) -> None:
         """Call `on_result` with the original result of an order, given as JSON, whose key is in use."""
 
         async def search() -> None:
@@ -203,7 +219,7 @@ class TradingSession:
         for number, pending in timed_out:
             pending.on_result(self._time_out(number))
             del self._in_flight[number]
-        self.batches.expire(cutoff, self._time_out)
+        self.batches.expire(COMMAND_TIMEOUT_S, self._time_out)
 
     def _time_out(self, number: int) -> HttpError:
         self._timed_out[number] = None
@@ -214,10 +230,11 @@ class TradingSession:
     def on_logged_off(self) -> None:
         """Mark the session as logged off, and fail its pending commands."""
         self.is_logged_off = True
+        self._dispatcher.remove_session(self.slot)
         for number, pending in self._in_flight.items():
             pending.on_result(outcome_unknown(self._outcome_base + number, self.session.epoch))
         self._in_flight.clear()
-        self.batches.expire(math.inf, self._time_out)
+        self.batches.expire(0.0, self._time_out)
         self.cancel_on_disconnect.stop()
         self.logged_off.set()
         self._wake()
@@ -230,6 +247,7 @@ class TradingSession:
 
     def next_events(self) -> asyncio.Future[None]:
         """Return a future that is done when events or results arrive, or the session is logged off."""
+        self._dispatcher.watch(self.slot)
         self._waiters.append(asyncio.get_running_loop().create_future())
         return self._waiters[-1]
 

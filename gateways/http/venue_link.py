@@ -1,7 +1,8 @@
 """The gateway's connection to the venue: one link, with a session for each owner of orders.
 
 Nothing here blocks the event loop. A blocking operation, such as a logon or a reconnect, gets exclusive use of the link
-in a worker thread, and commands queue meanwhile.
+in a worker thread, and commands queue meanwhile. At all other times the native dispatcher reads the link, and sends
+the orders of the keys that it has been granted.
 
 With an outage timeout, requests wait up to that long for an unreachable venue. The gateway then drops its sessions,
 because their owners may continue at another gateway, and refuses requests until the venue is back.
@@ -10,7 +11,7 @@ because their owners may continue at another gateway, and refuses requests until
 import asyncio
 import contextlib
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from typing import TypeVar
 
@@ -18,6 +19,7 @@ from starlette.requests import HTTPConnection
 
 from seriatim._common.log import Log
 from seriatim._common.throttled_log import ThrottledLog
+from seriatim._core.http_server import Dispatcher
 from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim._transport.session_claim import NO_TAG, check_session_name
 from seriatim.client import Link, LinkSession
@@ -57,12 +59,13 @@ FORBIDDEN: dict[int, str] = {
     RefusalReason.USER_NOT_LISTED: "user_not_listed",
 }
 """Error codes for refused logons that only an operator can resolve."""
+EVENTS_MISSED = "the session has missed events that no recorder can replay"
 REFUSED_PAUSE_S = 0.1
 """Minimum interval between logons of a refused owner, because each delays the requests of all others."""
 
 
 class VenueLink:
-    """The link and its sessions. Call `start` in the event loop that uses it.
+    """The link and its sessions. Create it in the event loop that uses it.
 
     Without `outage_timeout_s`, commands are refused as soon as a single node is lost, and the sessions stay.
     """
@@ -73,6 +76,10 @@ class VenueLink:
         self._outage_end: asyncio.Future[None] | None = None
         """Set while requests wait for the venue; done when it is back, or the outage has timed out."""
         self._link = Link(config, waits=False, early_outcomes=False)  # a response needs its order's events
+        self._loop = asyncio.get_running_loop()
+        self.dispatcher = Dispatcher(
+            self._link._link.core, self.codec, self._loop.call_soon, self._poll, self._on_results
+        )
         self._logon_keys = LogonKeys(self._link, self._run_when_reachable)
         self.recorder_pool = RecorderConnectionPool()
         self._logons: dict[Owner, asyncio.Future[TradingSession | None]] = {}
@@ -93,7 +100,6 @@ class VenueLink:
 
     async def start(self) -> None:
         """Connect. Raises SeriatimError if the node is unreachable."""
-        self._loop = asyncio.get_running_loop()
         await self._run_blocking(self._link.connect)
         self._checked_connection = self._link.connections
         self._timeout_timer = self._loop.call_later(TIMEOUT_CHECK_S, self._check_timeouts)
@@ -110,6 +116,7 @@ class VenueLink:
         """Adopt new API keys, and the key and CA of `venue`. Changed keys that have no user are logged off, and their
         next requests wait until their sessions have been looked up in a recorder.
         """
+        self.dispatcher.revoke_grants()
         if venue.key != self._config.key:
             self._link.set_key(venue.key)
         if venue.tls_ca is not None and venue.tls_ca != self._config.tls_ca:
@@ -184,6 +191,7 @@ class VenueLink:
             await self._reconnecting  # a thread is using the link and cannot be cancelled
         async with self._link_lock:
             self._watch(False)
+            self.dispatcher.close()
             with contextlib.suppress(OutcomeUnknown):  # the commands in flight get no response
                 self._link.close()
         self.recorder_pool.close()
@@ -260,7 +268,14 @@ class VenueLink:
         if caller.credential not in trader.credentials:
             await self._logon_keys.add(trader, caller.credential)
         caller.check_not_revoked()
+        self.grant(caller)
         return trader
+
+    def grant(self, caller: KeyHolder) -> None:
+        """Let a key's orders bypass the application until the next reload, if it may trade on its owner's logon."""
+        trader = self.logged_on(caller.owner)
+        if trader and caller.may_trade and caller.credential in trader.credentials and not caller.revoked.is_set():
+            self.dispatcher.grant(trader.route(caller.key), caller.throttles)
 
     async def check_key(self, caller: KeyHolder) -> None:
         """Raise HttpError if the leader has revoked a key before this gateway has learned of it."""
@@ -371,7 +386,8 @@ class VenueLink:
         """Load the session's state. Events that arrive meanwhile are buffered."""
         if session.last_event.epoch:
             raise ConfigError("the node's durability is `relaxed`, so a crash could lose acknowledged orders")
-        self._by_session[session] = trader = TradingSession(session, self._link.connections, self._enqueue, self.codec)
+        trader = TradingSession(session, self._link.connections, self._enqueue, self.codec, self.dispatcher)
+        self._by_session[session] = trader
         last_event = session.last_event.number
         await asyncio.to_thread(load_session, self._config, self.recorder_pool, trader, last_event)
         if last_event:  # a retry is recognised only if the instrument id of its original is known
@@ -390,12 +406,16 @@ class VenueLink:
         else:
             self._queue.append(pending)
 
-    def _poll(self) -> None:
-        """Send the queued commands and receive events."""
+    def _poll(self, slots: Sequence[int] = ()) -> None:
+        """Send the queued commands and receive events, first for the `slots` that the dispatcher has found ready."""
         if self._link_lock.locked() or self.is_unreachable:
             return
         try:
             self._check_connection()
+            for trader in filter(None, map(self._trader_in, slots)):
+                self._receive(trader.session)
+            if not self.is_unreachable:
+                self.dispatcher.link_connection = self._checked_connection
             queued, self._queue = self._queue, []
             for pending in queued:
                 pending.submitted_at = time.monotonic()
@@ -406,6 +426,14 @@ class VenueLink:
                     self._receive(session)
         except Disconnected:
             self._on_disconnect()
+
+    def _trader_in(self, slot: int) -> TradingSession | None:
+        session = self._link._sessions.get(slot)
+        return None if session is None else self._by_session.get(session)
+
+    def _on_results(self, slot: int, results: Sequence[tuple[int, ...]] | None) -> None:
+        if (trader := self._trader_in(slot)) is not None and not trader.on_results(results):
+            self._drop_session(trader, EVENTS_MISSED)
 
     def _check_connection(self) -> None:
         """Raise Disconnected if the link has reconnected by itself, as it does during a blocking call."""
@@ -444,7 +472,7 @@ class VenueLink:
             )
             return
         if not trader.on_events(events):
-            self._drop_session(trader, "the session has missed events that no recorder can replay")
+            self._drop_session(trader, EVENTS_MISSED)
 
     def _drop_session(self, trader: TradingSession, reason: str) -> None:
         """Drop a session. Its owner's next request logs on again."""
@@ -545,9 +573,10 @@ class VenueLink:
 
     def _watch(self, enabled: bool) -> None:
         """Start or stop polling whenever the link becomes readable."""
+        self.dispatcher.link_connection = None  # until `_poll` has sent the queued commands
         if enabled:
             self._watched_fd = self._link.fileno()
-            self._loop.add_reader(self._watched_fd, self._poll)
+            self._loop.add_reader(self._watched_fd, self.dispatcher.on_link_readable)
         elif self._watched_fd is not None:
             self._loop.remove_reader(self._watched_fd)
             self._watched_fd = None

@@ -1,15 +1,12 @@
-"""`seriatim bench campaign`: orders through the HTTP gateway, compared with a no-op endpoint on the same server stack.
+"""`seriatim bench campaign`: orders through the HTTP gateway, compared with the same orders on the bus.
 
-The load generator is wrk. The same orders are also sent over the order entry WebSocket, and over Aeron.
+The load generator for HTTP is wrk.
 """
 
 import json
 import shutil
-import socket
 import subprocess
-import time
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
@@ -27,16 +24,15 @@ from seriatim.tools.bench.websocket_load import load_websocket
 from seriatim.tools.options.param_types import Number
 from seriatim.tools.options.shared import option
 from seriatim.tools.output import progress
-from seriatim.venue.supervisor.helpers import free_port, python_process
 from seriatim.venue.supervisor.node import SupervisedNode
 from seriatim.venue.supervisor.services import SMALL_LOG
 from seriatim.venue.supervisor.venue import SupervisedVenue
 
 CONNECTIONS, MANY_CONNECTIONS = 10, 100
-WEBSOCKET_LOADS = {"websocket_singles": (1, 200), "websocket_lists": (500, 8)}
+WINDOW = 200
+WEBSOCKET_LOADS = {"websocket_singles": (1, WINDOW), "websocket_lists": (500, 8)}
 """Orders per message, and messages in flight."""
 WARM_UP_S = 1
-START_TIMEOUT_S = 20.0
 SCRIPT = """
 local orders = {}
 function init()
@@ -71,30 +67,27 @@ def measure(seconds: float, folder: Path) -> dict[str, Any]:
         venue.add_recorders(*SMALL_LOG)
         venue.start()
         venue.administer(terms())
-        result = {**_over_http(venue, folder, seconds, advance_to), **_over_aeron(node, seconds / 6)}
+        result = _over_http(venue, node, folder, seconds, advance_to)
         advance_to(5)
     return {**result, "machine": machine()}
 
 
 def _over_http(
-    venue: SupervisedVenue, folder: Path, seconds: float, advance_to: Callable[[int], None]
+    venue: SupervisedVenue, node: SupervisedNode, folder: Path, seconds: float, advance_to: Callable[[int], None]
 ) -> dict[str, Any]:
     secret = new_secret()
     config, script = folder / "http.toml", folder / "orders.lua"
     config.write_text(f'[key.bench]\nhash = "{hash_of(secret)}"\n')
     script.write_text(SCRIPT % secret)
     result: dict[str, Any] = {}
-    with (
-        bare_server() as bare_port,
-        venue.add_gateway("http", "--config", str(config)) as gateway,
-    ):
+    with venue.add_gateway("http", "--config", str(config)) as gateway:
         assert gateway.process is not None
         wrk(gateway.port, CONNECTIONS, WARM_UP_S, script)
         wait_prepared(venue.journal)
         result["one_connection"] = wrk(gateway.port, 1, seconds / 6, script)
         advance_to(1)
         result["ten_connections"] = wrk(gateway.port, CONNECTIONS, seconds / 6, script)
-        result["does_nothing"] = wrk(bare_port, CONNECTIONS, seconds / 6, script)
+        result |= _over_aeron(node, seconds / 6)
         advance_to(2)
         before_bytes, before_s = resident_bytes(gateway.process.pid), cpu_s(gateway.process.pid)
         result["sustained"] = wrk(gateway.port, CONNECTIONS, seconds, script)
@@ -103,8 +96,10 @@ def _over_http(
         for name, (list_size, window) in WEBSOCKET_LOADS.items():
             result[name] = load_websocket(gateway.port, secret, seconds / 6, list_size=list_size, window=window)
         advance_to(4)
-    rates = [result[name]["orders_per_second"] for name in ("ten_connections", "does_nothing")]
-    result["part_of_doing_nothing"] = round(rates[0] / rates[1], 2)
+    for name, baseline in (("ten_connections", "bus_ten"), ("websocket_singles", "bus_window")):
+        result[name]["part_of_bus"] = round(
+            result[name]["orders_per_second"] / result[baseline]["orders_per_second"], 2
+        )
     result["memory_mib"] = {"before": before_bytes >> 20, "after": after_bytes >> 20}
     result["processor_us_per_order"] = round((after_s - before_s) * 1e6 / result["sustained"]["orders"])
     return result
@@ -114,11 +109,13 @@ def _over_aeron(venue: SupervisedNode, seconds: float) -> dict[str, Any]:
     with Client(venue.client_config()) as client:
         flow = trading()
         pipelined, single = load(client, CONNECTIONS, seconds, flow), load(client, 1, seconds, flow)
+        windowed = load(client, WINDOW, seconds, flow)
     return {
         "bus_ten": {
             "orders_per_second": round(pipelined.per_second),
             "latency_us": percentiles_us(pipelined.latencies_ns),
         },
+        "bus_window": {"orders_per_second": round(windowed.per_second)},
         "bus_one": {"latency_us": percentiles_us(single.latencies_ns)},
     }
 
@@ -138,22 +135,6 @@ def wrk(port: int, connections: int, seconds: float, script: Path) -> dict[str, 
     }
 
 
-@contextmanager
-def bare_server() -> Iterator[int]:
-    """Run the no-op HTTP server and yield its port."""
-    port, deadline = free_port(), time.monotonic() + START_TIMEOUT_S
-    with python_process("-m", "seriatim.tools.bench.peers.bare_http", port):
-        while True:
-            try:
-                socket.create_connection(("127.0.0.1", port), 1).close()
-                break
-            except OSError:
-                if time.monotonic() > deadline:
-                    raise
-                time.sleep(0.05)
-        yield port
-
-
 @click.command("campaign", short_help="Measure orders through the HTTP gateway.")
 @option("--seconds", type=Number(1), default=60, help="Duration of the sustained load, in seconds.")
 @benchmark("orders over HTTP")
@@ -161,7 +142,7 @@ def command(*, seconds: float, folder: Path) -> dict[str, Any]:
     """Measure orders through the HTTP gateway. Needs wrk.
 
     Runs with 1, 10 and 100 connections, plus a sustained load on 10. Then sends single orders and lists of 500 over one
-    WebSocket. The baselines are a no-op endpoint on the same server stack, and the same orders over Aeron.
+    WebSocket. The baselines are the same orders on the bus, with as many in flight.
 
     \b
     Examples:

@@ -111,9 +111,12 @@ def _http(seconds: float, folder: Path) -> Iterator[Row]:
     if shutil.which("wrk") is None:
         return  # the load generator is missing
     result = campaign.measure(6 * seconds, folder / "http")
-    ten, bare = result["ten_connections"], result["does_nothing"]
-    baselines = f"no-op endpoint {_rate(bare['orders_per_second'])}"
-    yield Row("orders over HTTP", _rate(ten["orders_per_second"]), baselines, "campaign")
+    for title, name, baseline, window in (
+        ("orders over HTTP", "ten_connections", "bus_ten", campaign.CONNECTIONS),
+        ("orders over WebSocket", "websocket_singles", "bus_window", campaign.WINDOW),
+    ):
+        bus = f"bus, {window} in flight {_rate(result[baseline]['orders_per_second'])}"
+        yield Row(title, _rate(result[name]["orders_per_second"]), bus, "campaign")
     yield Row("lists over WebSocket", _rate(result["websocket_lists"]["orders_per_second"]), "", "campaign")
 
 

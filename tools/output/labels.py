@@ -200,7 +200,6 @@ LABELS = {
         for name, prefix in (
             ("one_connection", "one connection"),
             ("ten_connections", "ten connections"),
-            ("does_nothing", "ten, to a no-op endpoint"),
             ("sustained", "ten, sustained"),
             ("hundred_connections", "a hundred connections"),
             ("websocket_singles", "WebSocket, single orders"),
@@ -210,10 +209,13 @@ LABELS = {
             ("orders", "orders", ""),
             ("orders_per_second", "orders", "orders/s"),
             ("errors", "errors", ""),
+            ("generator_cores", "load generator's CPU use", "cores"),
             ("latency_ms", "latency, {}", "ms"),
         )
     },
-    "part_of_doing_nothing": Label("ten connections / no-op endpoint"),
+    "ten_connections.part_of_bus": Label("ten connections / bus, ten in flight"),
+    "websocket_singles.part_of_bus": Label("WebSocket, single orders / bus, 200 in flight"),
+    "bus_window.orders_per_second": Label("bus, 200 in flight: orders", "orders/s"),
     "memory_mib": Label("gateway memory {} the sustained load", "MiB"),
     "processor_us_per_order": Label("gateway CPU time per order", "µs"),
     "bus_ten.orders_per_second": Label("bus, ten in flight: orders", "orders/s"),

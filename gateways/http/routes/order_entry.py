@@ -1,8 +1,11 @@
-"""The WebSocket /trade. Requests take effect in the order of their arrival, and responses keep that order."""
+"""The WebSocket /trade. Requests take effect in the order of their arrival, and responses keep that order.
+
+While this route waits for a message, the dispatcher serves them itself. It passes on only one that must wait for the
+link or an instrument, exceeds a rate limit, or is the first after a reload.
+"""
 
 import asyncio
 import time
-from collections import deque
 from contextlib import suppress
 
 from fastapi import APIRouter, WebSocket
@@ -11,17 +14,14 @@ from starlette.types import Message
 from seriatim.errors import SeriatimError
 from seriatim.gateways.http.auth import Authenticator, KeyHolder
 from seriatim.gateways.http.batches import Batch
-from seriatim.gateways.http.errors import HttpError, venue_busy
+from seriatim.gateways.http.errors import HttpError, venue_busy, venue_unreachable
+from seriatim.gateways.http.exchanges import SocketExchange
 from seriatim.gateways.http.keys import Scope
 from seriatim.gateways.http.native_orders import Result
 from seriatim.gateways.http.routes.private_socket import accepted_socket, authorize, serve
 from seriatim.gateways.http.trading_session import COMMAND_TIMEOUT_S, TradingSession
 from seriatim.gateways.http.venue_link import VenueLink
 
-MESSAGES_IN_FLIGHT_MAX = 256
-"""With this many messages unanswered, the gateway stops reading. Their responses take about 100 MB at most."""
-READ_AHEAD_MESSAGES_MAX, READ_AHEAD_CHARACTERS_MAX = 10_000, 1 << 20
-"""Limits on the input that is buffered during an instrument lookup."""
 FULL_WINDOW_TIMEOUT_S = 0.05
 """The longest wait for an ack to free the window. The end of the link's congestion frees it too, without an event."""
 
@@ -40,7 +40,7 @@ class OrderEntryRoutes:
             caller = await authorize(socket, self._auth, Scope.TRADE)
             trader = await self._venue.trader(caller, socket)
             client = _OrderEntry(socket, caller, trader, self._venue)
-            await serve(socket, self._venue, caller, trader, client.read(), client.write(), client.wait_for_logoff())
+            await serve(socket, self._venue, caller, trader, client.read(), trader.logged_off.wait())
 
 
 class _OrderEntry:
@@ -48,72 +48,50 @@ class _OrderEntry:
 
     def __init__(self, socket: WebSocket, caller: KeyHolder, trader: TradingSession, venue: VenueLink) -> None:
         self._socket, self._caller, self._trader, self._venue = socket, caller, trader, venue
-        self._unanswered: asyncio.Queue[Batch] = asyncio.Queue(MESSAGES_IN_FLIGHT_MAX)
-        self._backlog: deque[tuple[Message, float]] = deque()
-        """The messages that were read during a lookup, each with its time. One more lookup serves them all."""
+        self._exchange: SocketExchange = socket.state.exchange
         self._looked_up_at = 0.0
+        """The start of the last instrument lookup, which serves all messages that had arrived by then."""
 
     async def read(self) -> None:
-        """Send each message's commands, without waiting for their results."""
-        batches = self._trader.batches
-        while True:
-            message, received_at = self._backlog.popleft() if self._backlog else (await self._socket.receive(), None)
-            if message["type"] == "websocket.disconnect":
-                return
-            if (text := message.get("text")) is None:
-                raise HttpError(422, "invalid_request", "send text messages")
-            if (batch := await self._parse(text, received_at)) is None:
-                continue
-            try:
-                await self._unanswered.put(batch)
-                await self._send(batch)
-            finally:
-                if batch.has_unsent:
-                    batches.refuse(batch, venue_busy())
-
-    async def write(self) -> None:
-        """Send the greeting, and then the responses."""
+        """Send the greeting, and then each message's commands, without waiting for their results."""
         await self._socket.send_text('{"ready":true}')
-        while True:
-            batch = await self._unanswered.get()
-            await self._socket.send_text((await batch.response).decode())
-            self._unanswered.task_done()
-
-    async def wait_for_logoff(self) -> None:
-        """Wait until the logon has ended, and every request sent to the venue has a response."""
-        await self._trader.logged_off.wait()
-        await self._unanswered.join()
-
-    async def _parse(self, text: str, received_at: float | None) -> Batch | None:
-        """Parse a message into a batch. Return None once the logon has ended."""
-        trader = self._trader
-        if trader.is_logged_off:
-            return None
-        if (batch := trader.batches.open(text, is_final=False)) is not None:
-            return batch
-        if received_at is None or received_at > self._looked_up_at:
-            await self._look_up_instruments()
-        return None if trader.logged_off.is_set() else trader.batches.open(text, is_final=True)
-
-    async def _look_up_instruments(self) -> None:
-        self._looked_up_at, reading = time.monotonic(), asyncio.create_task(self._read_ahead())
+        self._venue.dispatcher.set_route(self._exchange.client, self._trader.route(self._caller.key))
         try:
+            while (message := await self._socket.receive())["type"] != "websocket.disconnect":
+                if (batch := await self._batch_of(message)) is None:
+                    return
+                try:
+                    await self._send(batch)
+                finally:
+                    self._refuse_unsent(batch)
+                self._venue.grant(self._caller)
+        finally:
+            if not self._exchange.inbox.empty() and "batch" in (message := self._exchange.inbox.get_nowait()):
+                self._refuse_unsent(Batch(message["batch"]))
+
+    def _refuse_unsent(self, batch: Batch) -> None:
+        if batch.has_unsent:
+            self._trader.batches.refuse(batch, venue_unreachable() if self._trader.is_logged_off else venue_busy())
+
+    async def _batch_of(self, message: Message) -> Batch | None:
+        """Return a message's batch, or None once the logon has ended. Raises HttpError."""
+        if "batch" in message:
+            return Batch(message["batch"])
+        if (text := message.get("text")) is None:
+            raise HttpError(422, "invalid_request", "send text messages")
+        if (batch := self._parse(text, is_final=False)) is not None or self._trader.is_logged_off:
+            return batch
+        if message["received_at"] > self._looked_up_at:
+            self._looked_up_at = time.monotonic()
             with suppress(SeriatimError):  # the message's other requests need no recorder
                 await self._venue.ensure_reachable()
                 await self._venue.instruments.look_up()
-        finally:
-            reading.cancel()
-            await asyncio.wait([reading])
+        return self._parse(text, is_final=True)
 
-    async def _read_ahead(self) -> None:
-        backlog = self._backlog
-        characters = sum(len(message.get("text") or "") for message, _ in backlog)
-        while len(backlog) < READ_AHEAD_MESSAGES_MAX and characters < READ_AHEAD_CHARACTERS_MAX:
-            if backlog and backlog[-1][0].get("text") is None:  # that message ends the connection
-                return
-            message = await self._socket.receive()
-            backlog.append((message, time.monotonic()))
-            characters += len(message.get("text") or "")
+    def _parse(self, text: str, *, is_final: bool) -> Batch | None:
+        if (trader := self._trader).is_logged_off:
+            return None
+        return trader.batches.open(self._exchange.client, text, trader.session.logic_version, is_final=is_final)
 
     async def _send(self, batch: Batch) -> None:
         """Pass the commands to the link, and wait while its window is full."""

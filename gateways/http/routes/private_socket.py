@@ -32,7 +32,7 @@ GRACE = "cancel_on_disconnect"
 async def accepted_socket(socket: WebSocket) -> AsyncIterator[None]:
     """Accept a WebSocket. On exit, close it with the HttpError that was raised, or else ask the client to reconnect."""
     if GRACE in socket.query_params:
-        socket.state.set_ping_interval(PING_S)
+        socket.state.exchange.ping_s = PING_S
     await socket.accept()
     code, reason = TRY_AGAIN_LATER, "come_again"
     try:
@@ -109,9 +109,7 @@ async def serve(
 
 
 async def _wait_for_hang_up(socket: WebSocket) -> None:
-    """Poll until the connection is closing. uvicorn reports a missed pong only after it has flushed its output, which
-    a dead peer prevents.
-    """
+    """Poll until the connection is closing. Its end is not received while earlier messages wait for the venue."""
     while True:
         await asyncio.sleep(HANG_UP_CHECK_S)
         if socket.state.has_hung_up():

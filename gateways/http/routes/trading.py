@@ -1,16 +1,17 @@
 """Trading routes: orders, executions, positions and outcomes.
 
+Most orders, changes and cancels bypass these handlers (`src/trading/http_request.rs`). They get a key's first request,
+and those that must wait, are refused by the gateway, or come from a browser.
+
 The native core parses the bodies (`src/trading/body.rs`); `schema.py` only describes them for OpenAPI.
 """
 
-from collections.abc import Callable
 from functools import partial
 from typing import Annotated, Any
 
 from fastapi import APIRouter, Path, Query, Request, Response
 from pydantic import Field
 
-from seriatim._common.log import Log
 from seriatim.engine import Side
 from seriatim.gateways.http import idempotency, mass_cancel, resume, schema
 from seriatim.gateways.http.auth import Authenticator, KeyHolder
@@ -19,16 +20,14 @@ from seriatim.gateways.http.cancel_on_disconnect import ARMED
 from seriatim.gateways.http.errors import HttpError, symbol_unverified
 from seriatim.gateways.http.idempotency import key_of
 from seriatim.gateways.http.keys import Scope
-from seriatim.gateways.http.native_orders import NUMBER_MAX, OrderHeaders, Received, Result, accepted, reject_reason
+from seriatim.gateways.http.native_orders import NUMBER_MAX, Result, accepted, reject_reason
 from seriatim.gateways.http.positions import positions_of
-from seriatim.gateways.http.responses import JsonResponse, documented, error_response, to_json
+from seriatim.gateways.http.responses import JsonResponse, documented, to_json
 from seriatim.gateways.http.session_loader import SessionView
 from seriatim.gateways.http.session_reader import SessionReader
 from seriatim.gateways.http.trading_session import TradingSession
 from seriatim.gateways.http.venue_link import VenueLink
 from seriatim.schemas import OutcomeKind
-
-log = Log("seriatim.http")
 
 CommandNumber = Annotated[int, Path(ge=1, lt=1 << 63)]
 LogonNumber = Annotated[int, Query(ge=0)]
@@ -71,7 +70,7 @@ class TradingRoutes:
         With an Idempotency-Key nothing is executed twice: for a day, a retry gets the original response, from any
         gateway and after any crash.
         """
-        caller = self._auth.authorize(request, Scope.TRADE)
+        caller = self._auth.authorize_order(request)
         trader = await self._venue.trader(caller, request)
         body, raw_key = await self._bodies.read(request), idempotency_key(request)
         key = key_of(raw_key)
@@ -83,35 +82,11 @@ class TradingRoutes:
         if not digest and isinstance(orders[0], HttpError) and not idempotency.was_valid(trader, body, key):
             raise orders[0] if is_verified else symbol_unverified()
         await self._venue.ensure_reachable()
-        caller.take_orders(len(orders))
+        caller.take_orders(0 if request.state.is_counted else len(orders))
         results = await idempotency.place_all(trader, body, orders, digest, key)
         if not digest:
-            return self._order_response(trader, results[0])
+            return JsonResponse(self._entered_order(trader, results[0]), 201)
         return JsonResponse(b"[%b]" % b",".join(self._outcome(trader, result) for result in results), 201)
-
-    def place_on_fast_path(self, data: bytes, respond: Callable[[JsonResponse], None]) -> Received:
-        """Handle a complete single-order request from a caller that is already authenticated and logged on. Return
-        `ORDER` if `respond` will get the response. Otherwise nothing was done, and FastAPI handles the request.
-        """
-        headers = self._venue.codec.read(data)
-        if not isinstance(headers, OrderHeaders):
-            return headers
-        caller = self._auth.cached(headers.authorization)
-        if caller is None or not caller.may_trade or (trader := self._venue.logged_on(caller.owner)) is None:
-            return Received.OTHER
-        if caller.credential not in trader.credentials:
-            return Received.OTHER
-        try:
-            key = key_of(headers.key)
-            if caller.is_limited:
-                caller.take_request()
-                caller.take_orders(1)
-        except HttpError as error:
-            respond(error_response(error))
-        else:
-            command = trader.orders.posted_command()
-            idempotency.place(trader, command, data, key, lambda result: respond(self._order_response(trader, result)))
-        return Received.ORDER
 
     async def live_orders(self, request: Request, query: Annotated[schema.OrderFilter, Query()]) -> Response:
         """List your live orders, oldest first: all, or those that match every filter."""
@@ -135,10 +110,10 @@ class TradingRoutes:
         """Change the price, the quantity or both of a live order. It keeps its time priority if the price is unchanged
         and the quantity does not rise.
         """
-        caller = self._auth.authorize(request, Scope.TRADE)
+        caller = self._auth.authorize_order(request)
         trader = await self._venue.trader(caller, request)
         body = await self._bodies.read(request)
-        caller.take_orders(1)
+        caller.take_orders(0 if request.state.is_counted else 1)
         return await self._change(request, caller, trader, order_id, body)
 
     async def cancel_orders(self, request: Request, query: Annotated[schema.CancelFilter, Query()]) -> Response:
@@ -213,17 +188,6 @@ class TradingRoutes:
             variants = partial(trader.orders.replaces_before_busts, order_id, body)
             accepted(await idempotency.replace(trader, command, key, variants))
         return await self._current_order(trader, order_id)
-
-    def _order_response(self, trader: TradingSession, result: Result) -> JsonResponse:
-        try:
-            return JsonResponse(self._entered_order(trader, result), 201)
-        except HttpError as error:
-            return error_response(error)
-        except Exception as error:  # a fault here must not leave the client waiting forever
-            log.error("order request failed", error=repr(error))
-            return error_response(
-                HttpError(500, "gateway_failed", "internal gateway error; check the result with GET /orders")
-            )
 
     def _outcome(self, trader: TradingSession, result: Result) -> bytes:
         """Encode the `schema.Outcome` of one order of a list."""

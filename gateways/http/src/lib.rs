@@ -4,4 +4,6 @@
 mod json;
 pub mod limits;
 pub mod market;
+pub mod request;
+pub mod throttle;
 pub mod trading;

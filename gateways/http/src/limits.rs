@@ -1,5 +1,20 @@
 //! Limits of the HTTP gateway, each with its reason.
 
+/// Maximum size of a request line with its headers: twice what nginx passes on by default.
+pub const HEAD_BYTES_MAX: usize = 65_536;
+
+/// Maximum headers in a request. A browser behind several proxies sends about 40.
+pub const HEADERS_MAX: usize = 256;
+
+/// Maximum size of a request body or a WebSocket message. It holds the longest list of orders.
+pub const BODY_BYTES_MAX: usize = 1_048_576;
+
+/// Unanswered messages at which an order entry WebSocket pauses. Their responses take about 100 MB at most.
+pub const MESSAGES_IN_FLIGHT_MAX: usize = 256;
+
+/// Messages that are read while a WebSocket pauses, so that its pongs arrive, and one instrument lookup serves all.
+pub const READ_AHEAD_MESSAGES_MAX: usize = 10_000;
+
 /// Maximum orders in one list. Parsing that many and writing the response delays other clients by a few milliseconds.
 pub const ORDERS_MAX: usize = 1_000;
 

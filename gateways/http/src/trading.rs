@@ -1,7 +1,6 @@
 //! Order entry over HTTP. [`body`] is the only parser of request bodies, [`commands`] encodes the result for the venue,
-//! [`orders`] tracks the session's events, and [`account`] writes the responses. [`fast_path`] recognises a plain `POST
-//! /orders` in a connection's bytes, [`batches`] serves the order entry WebSocket, and [`history`] searches past
-//! events.
+//! [`orders`] tracks the session's events, and [`account`] writes the responses. [`batches`] follows an
+//! [`http_request`] or a WebSocket message to its response, and [`history`] searches past events.
 
 pub mod account;
 mod amount;
@@ -9,9 +8,9 @@ pub mod batches;
 pub mod body;
 pub mod client_order_id;
 pub mod commands;
-pub mod fast_path;
 mod fields;
 pub mod history;
+pub mod http_request;
 pub mod listings;
 mod names;
 pub mod order_filter;

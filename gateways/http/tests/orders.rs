@@ -12,11 +12,12 @@ use proptest::prelude::*;
 use recorder::checkpoint::{LiveOrder, SessionCheckpoint};
 use sequencer::replica::recipients::for_each_recipient;
 use web::limits::RESUMABLE_EVENTS;
+use web::request::Head;
 use web::trading::account::{AccountQuery, QueryError, changes, run_query, snapshot};
 use web::trading::body::Body;
 use web::trading::commands::{replace, replaces_before_busts};
-use web::trading::fast_path::FastPathInput;
 use web::trading::history::{Filter, HistoryPage};
+use web::trading::http_request::OrderHead;
 use web::trading::listings::Listings;
 use web::trading::order_filter::OrderFilter;
 use web::trading::orders::{CommandResult, OrderTracker};
@@ -323,27 +324,48 @@ fn queries_fail_until_the_instrument_is_known() {
 
 proptest! {
     #[test]
-    fn corrupt_requests_do_not_panic(
+    fn corrupt_requests_do_not_panic_and_are_read_alike_in_fragments(
         changes in prop::collection::vec((any::<prop::sample::Index>(), any::<u8>()), 0..4),
-        end in any::<prop::sample::Index>(),
+        fragment_bytes in 1usize..40,
+        is_chunked: bool,
     ) {
         let order = r#"{"instrument":"OAK","side":"buy","quantity":3,"price":"1.25"}"#;
-        let head = "POST /orders HTTP/1.1\r\nAuthorization: Bearer k\r\nConnection: keep-alive\r\nContent-Length: 61\r\n\r\n";
-        let mut data = [head, order].concat().into_bytes();
+        let rest = match is_chunked {
+            true => format!("Transfer-Encoding: chunked\r\n\r\n3d;x\r\n{order}\r\n0\r\nX: y\r\n\r\n"),
+            false => format!("Content-Length: 61\r\n\r\n{order}"),
+        };
+        let mut data = format!("POST /orders HTTP/1.1\r\nAuthorization: Bearer k\r\n{rest}").into_bytes();
         let listings = TradingFixture::new().listings;
-        prop_assert!(matches!(FastPathInput::read(&data), FastPathInput::Order(_)));
+        prop_assert_eq!(order_body(&data, fragment_bytes), Some(order.into()));
         for (index, byte) in changes {
             let index = index.index(data.len());
             data[index] = byte;
         }
-        if let FastPathInput::Order(posted) = FastPathInput::read(&data)
-            && let Ok(Body::One(body)) = Body::parse(posted.body)
+        let whole = order_body(&data, data.len());
+        prop_assert_eq!(&order_body(&data, fragment_bytes), &whole);
+        if let Some(Ok(Body::One(body))) = whole.as_deref().map(Body::parse)
             && let Ok(order) = body.resolve(&listings)
         {
             prop_assert_ne!(order.order.side, Side::NullVal);
         }
-        FastPathInput::read(&data[..end.index(data.len())]);
     }
+}
+
+/// Returns the body of an order request that arrives in fragments of this size.
+fn order_body(data: &[u8], fragment_bytes: usize) -> Option<Vec<u8>> {
+    let (mut head, mut decoder, mut unread, mut body) = (Head::default(), None, Vec::new(), Vec::new());
+    for fragment in data.chunks(fragment_bytes) {
+        unread.extend_from_slice(fragment);
+        let mut input = &unread[..];
+        if decoder.is_none() {
+            decoder = head.parse(&mut input).ok()?;
+        }
+        if let Some(decoder) = &mut decoder {
+            decoder.decode(&mut input, &mut body).ok()?;
+        }
+        unread = input.to_vec();
+    }
+    OrderHead::read(&head).and(decoder)?.is_complete().then_some(body)
 }
 
 #[test]

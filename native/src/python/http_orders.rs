@@ -8,16 +8,15 @@ use crate::engine::instruments::LinkedRow;
 use engine::rows::EventRow;
 use pyo3::exceptions::PyRuntimeError;
 use pyo3::prelude::*;
-use pyo3::types::PyBytes;
 use recorder::checkpoint::SessionCheckpoint;
 use sequencer::event_log::session_commands::bodies;
+use sequencer_io::clock::steady_ns;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use web::trading::account::{self, AccountQuery, QueryError};
-use web::trading::batches::{Batch, BatchId, Batches, Rejects};
+use web::trading::batches::{Batch, BatchId, Batches, ClientId, Rejects};
 use web::trading::body::{Body, digest};
 use web::trading::commands::{self, NewOrderCommand, NotSent};
-use web::trading::fast_path::FastPathInput;
 use web::trading::listings::Listings;
 use web::trading::order_filter::OrderFilter;
 use web::trading::orders;
@@ -56,17 +55,8 @@ impl From<Problem> for Prepared {
     }
 }
 
-/// The result of parsing a connection's input.
-#[derive(IntoPyObject)]
-enum Parsed<'a> {
-    /// The authorization and the Idempotency-Key of a request with one valid order.
-    Order(&'a [u8], Option<&'a [u8]>),
-    /// Any other input. The flag is true if more bytes may still complete such a request.
-    Other(bool),
-}
-
 /// The fields of a [`orders::CommandResult`].
-type ResultFields = (u64, u64, u64, u8, u8, u8, u64);
+pub(super) type ResultFields = (u64, u64, u64, u8, u8, u8, u64);
 
 /// The fields of a [`ResumePoint`].
 type PointFields = (u64, Option<i64>);
@@ -88,16 +78,12 @@ type SizeFields = (i64, i8);
 /// A position; see `NativePosition` in `gateways/http/positions.py`.
 type PositionFields = (Vec<u8>, bool, Vec<([SizeFields; 2], i64)>, Option<([SizeFields; 2], [i128; 3])>);
 
-/// A batch's unsent commands, and an `(index, key)` pair for each command with an idempotency key.
-type Unsent<'py> = (Vec<Bound<'py, PyBytes>>, Vec<(usize, Vec<u8>)>);
-
-/// Parses order requests. Holds the instrument listings and the most recently parsed order.
+/// The instrument listings, and the response to each reject.
 #[derive(Default)]
 #[pyclass(subclass, module = "seriatim._core.http_orders")]
 pub struct OrderCodec {
-    listings: Listings,
+    pub(super) listings: Listings,
     rejects: Rejects,
-    posted: Option<NewOrderCommand>,
 }
 
 #[pymethods]
@@ -119,7 +105,7 @@ impl OrderCodec {
     }
 
     fn clear(&mut self) {
-        (self.listings, self.posted) = Default::default();
+        self.listings = Listings::default();
     }
 
     fn set_rejects(&mut self, problems: BTreeMap<u8, ProblemFields>) {
@@ -133,20 +119,6 @@ impl OrderCodec {
     fn find_all(&self, symbol: &str) -> Vec<u32> {
         self.listings.find_all(symbol).map(|(id, _)| id).collect()
     }
-
-    fn parse_request<'a>(&mut self, data: &'a [u8]) -> Parsed<'a> {
-        let parse = || {
-            let found = match FastPathInput::read(data) {
-                FastPathInput::Order(found) => found,
-                FastPathInput::Incomplete => return Parsed::Other(true),
-                FastPathInput::Other => return Parsed::Other(false),
-            };
-            let Ok(Body::One(order)) = &Body::parse(found.body) else { return Parsed::Other(false) };
-            self.posted = NewOrderCommand::new(order, found.key, 0, &self.listings).ok();
-            if self.posted.is_some() { Parsed::Order(found.authorization, found.key) } else { Parsed::Other(false) }
-        };
-        checked(parse).unwrap_or(Parsed::Other(false))
-    }
 }
 
 // SAFETY: the tracker holds every clone of its reference-counted ids, so they change threads together.
@@ -155,14 +127,41 @@ unsafe impl Send for Exclusive<orders::OrderTracker> {}
 /// One owner's orders, executions and positions.
 #[pyclass(frozen, subclass, module = "seriatim._core.http_orders")]
 pub struct OrderTracker {
-    orders: Exclusive<orders::OrderTracker>,
+    pub(super) orders: Exclusive<orders::OrderTracker>,
     batches: Mutex<Batches>,
     codec: Py<OrderCodec>,
 }
 
 impl OrderTracker {
-    fn batches(&self) -> MutexGuard<'_, Batches> {
+    pub(super) fn batches(&self) -> MutexGuard<'_, Batches> {
         self.batches.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Applies events, and returns the results that belong to no batch, or `None` if events were missed.
+    pub(super) fn apply(&self, events: &[EventRow], codec: &OrderCodec) -> PyResult<Option<Vec<ResultFields>>> {
+        let mut results = Vec::new();
+        let is_complete = checked(|| {
+            let (mut batches, mut orders) = (self.batches(), self.orders.lock());
+            orders.holdings.settle(codec.listings.lineages());
+            events.chunks(1).all(|event| {
+                let earlier = results.len();
+                let is_complete = orders.on_events(event, &mut results);
+                if let Some(result) = results.get(earlier)
+                    && batches.on_result(result, &orders, &codec.listings, &codec.rejects)
+                {
+                    results.pop();
+                }
+                is_complete
+            })
+        })?;
+        let fields = |orders::CommandResult { number, order_id, cancelled, kind, outcome, reason, seq }| {
+            (number, order_id, cancelled, kind, outcome, reason, seq)
+        };
+        Ok(is_complete.then(|| results.into_iter().map(fields).collect()))
+    }
+
+    pub(super) fn parse_message(&self, message: &str, codec: &OrderCodec, logic_version: u32) -> Batch {
+        Batch::parse(message, &mut self.orders.lock(), &codec.listings, &codec.rejects, logic_version)
     }
 
     /// Runs `read` without the GIL, since its time grows with the number of orders.
@@ -201,11 +200,6 @@ impl OrderTracker {
     fn replay(&self, py: Python<'_>, rows: Buffer<'_, EventRow>, commands: Buffer<'_, u8>) -> PyResult<()> {
         let (orders, rows, commands) = (&self.orders, &*rows, &*commands);
         py.detach(|| checked(|| orders.lock().replay(rows, bodies(commands))))
-    }
-
-    fn posted_command(&self, py: Python<'_>) -> PyResult<Vec<u8>> {
-        let posted = self.codec.try_borrow_mut(py)?.posted.take();
-        checked(|| posted.map(|posted| posted.encode(&mut self.orders.lock())).unwrap_or_default())
     }
 
     fn parse_orders(&self, py: Python<'_>, body: &[u8], key: Option<&[u8]>) -> PyResult<(Vec<u8>, Vec<Prepared>)> {
@@ -290,37 +284,30 @@ impl OrderTracker {
     fn open_batch(
         &self,
         py: Python<'_>,
+        client: ClientId,
         message: &str,
         logic_version: u32,
         is_final: bool,
     ) -> PyResult<Option<(BatchId, usize)>> {
         let codec = self.codec.try_borrow(py)?;
         checked(|| {
-            let batch = Batch::parse(message, &mut self.orders.lock(), &codec.listings, &codec.rejects, logic_version);
+            let batch = self.parse_message(message, &codec, logic_version);
             let order_count = batch.order_count();
-            (is_final || !batch.lacks_instrument).then(|| (self.batches().add(batch), order_count))
+            (is_final || !batch.lacks_instrument).then(|| (self.batches().add(batch, client), order_count))
         })
-    }
-
-    fn unsent<'py>(&self, py: Python<'py>, batch: BatchId) -> Unsent<'py> {
-        let (batches, mut commands, mut keys) = (self.batches(), Vec::new(), Vec::new());
-        for (command, key) in batches.unsent(batch) {
-            keys.extend(key.map(|key| (commands.len(), key.as_bytes().to_vec())));
-            commands.push(PyBytes::new(py, command));
-        }
-        (commands, keys)
-    }
-
-    fn mark_sent(&self, batch: BatchId, first: u64, count: usize) -> PyResult<()> {
-        checked(|| self.batches().mark_sent(batch, first, count, &mut self.orders.lock()))
     }
 
     fn refuse_unsent(&self, batch: BatchId, problem: ProblemFields, spares_cancels: bool) -> PyResult<()> {
         checked(|| self.batches().refuse(batch, &to_problem(problem), spares_cancels))
     }
 
-    fn in_flight(&self, end: u64) -> Vec<u64> {
-        self.batches().in_flight(end).collect()
+    fn in_flight(&self, age_s: f64) -> Vec<u64> {
+        self.batches().sent_by(steady_ns() - (age_s * 1e9) as i64).collect()
+    }
+
+    #[getter]
+    fn has_batches(&self) -> bool {
+        !self.batches().is_empty()
     }
 
     fn fail_command(&self, number: u64, problem: ProblemFields) -> PyResult<()> {
@@ -340,30 +327,8 @@ impl OrderTracker {
         std::mem::take(&mut self.batches().reused)
     }
 
-    fn take_responses(&self) -> Vec<(BatchId, Vec<u8>)> {
-        std::mem::take(&mut self.batches().completed)
-    }
-
     fn apply_events(&self, py: Python<'_>, events: Buffer<'_, EventRow>) -> PyResult<Option<Vec<ResultFields>>> {
-        let (codec, mut results) = (self.codec.try_borrow(py)?, Vec::new());
-        let is_complete = checked(|| {
-            let (mut batches, mut orders) = (self.batches(), self.orders.lock());
-            orders.holdings.settle(codec.listings.lineages());
-            events.chunks(1).all(|event| {
-                let earlier = results.len();
-                let is_complete = orders.on_events(event, &mut results);
-                if let Some(result) = results.get(earlier)
-                    && batches.on_result(result, &orders, &codec.listings, &codec.rejects)
-                {
-                    results.pop();
-                }
-                is_complete
-            })
-        })?;
-        let fields = |orders::CommandResult { number, order_id, cancelled, kind, outcome, reason, seq }| {
-            (number, order_id, cancelled, kind, outcome, reason, seq)
-        };
-        Ok(is_complete.then(|| results.into_iter().map(fields).collect()))
+        self.apply(&events, &*self.codec.try_borrow(py)?)
     }
 
     fn live_orders(
@@ -446,10 +411,21 @@ impl OrderTracker {
     }
 }
 
+#[pyfunction]
+fn no_op() -> Vec<u8> {
+    commands::no_op()
+}
+
+#[pyfunction]
+fn venue_busy() -> ProblemFields {
+    let Problem { status, code, message } = Problem::venue_busy();
+    (status, code, message)
+}
+
 #[pymodule(submodule)]
 pub mod http_orders {
     #[pymodule_export]
-    use super::{OrderCodec, OrderTracker, history::HistoryPage};
+    use super::{OrderCodec, OrderTracker, history::HistoryPage, no_op, venue_busy};
 
     #[pymodule_export]
     const COST_SCALE: i128 = recorder::cost_basis::COST_SCALE;

@@ -21,6 +21,7 @@ mod follower;
 mod formats;
 mod http_market;
 mod http_orders;
+mod http_server;
 mod importing;
 mod journal;
 mod ledger;
@@ -77,6 +78,8 @@ mod seriatim_core {
     use super::http_market::http_market;
     #[pymodule_export]
     use super::http_orders::http_orders;
+    #[pymodule_export]
+    use super::http_server::http_server;
     #[pymodule_export]
     use super::importing::importing;
     #[pymodule_export]

@@ -3,7 +3,7 @@ from typing import Any, Self, TypeAlias, final
 from numpy.typing import NDArray
 from typing_extensions import Buffer, disjoint_base
 
-__all__ = ["COST_SCALE", "HistoryPage", "OrderCodec", "OrderTracker"]
+__all__ = ["COST_SCALE", "HistoryPage", "OrderCodec", "OrderTracker", "no_op", "venue_busy"]
 
 COST_SCALE: int
 """Units of a position's cost per tick and lot."""
@@ -18,9 +18,12 @@ _Prepared: TypeAlias = bytes | tuple[int, str, str] | int
 _Point: TypeAlias = tuple[int, int | None]
 """A client's resume point: an event's number in responses, and its time if the client has sent a cursor."""
 
+def no_op() -> bytes: ...
+def venue_busy() -> _Problem: ...
+
 @disjoint_base
 class OrderCodec:
-    """The known instruments, and the order that was parsed last. For one thread at a time."""
+    """The known instruments, and the response to each reject. For one thread at a time."""
 
     def __new__(cls) -> Self: ...
     def add(self, terms: NDArray[Any]) -> None:
@@ -37,11 +40,6 @@ class OrderCodec:
 
     def find_all(self, symbol: str) -> list[int]:
         """The ids to which this symbol has ever resolved, the current one first."""
-
-    def parse_request(self, data: bytes) -> tuple[bytes, bytes | None] | bool:
-        """Parse an HTTP request that posts one valid order, and return its authorization and Idempotency-Key. For other
-        bytes, return whether they may be the start of such a request.
-        """
 
 @disjoint_base
 class OrderTracker:
@@ -60,9 +58,6 @@ class OrderTracker:
     def replay(self, rows: Buffer, commands: Buffer) -> None:
         """Replay past EVENT rows and their commands. Safe in any thread while no other uses this tracker."""
 
-    def posted_command(self) -> bytes:
-        """Encode the order that the codec has parsed last."""
-
     def parse_orders(self, body: bytes, key: bytes | None) -> tuple[bytes, list[_Prepared]]: ...
     def parse_variants(self, body: bytes, key: bytes) -> list[list[_Prepared]]: ...
     def replaces_before_busts(self, order_id: int, body: bytes) -> list[bytes]:
@@ -80,28 +75,21 @@ class OrderTracker:
     def record_command(self, number: int, command: bytes) -> None:
         """Record the client order id of the command sent with this number."""
 
-    def open_batch(self, message: str, logic_version: int, is_final: bool) -> tuple[int, int] | None:
+    def open_batch(self, client: int, message: str, logic_version: int, is_final: bool) -> tuple[int, int] | None:
         """Parse a WebSocket message. Return the id of its batch, and its number of new orders and changes. Unless
         `is_final`, return None if it needs an instrument that the codec lacks.
         """
 
-    def unsent(self, batch: int) -> tuple[list[bytes], list[tuple[int, bytes]]]:
-        """A batch's unsent commands, and the index and idempotency key of those that have one. An empty command
-        only checks whether its key is in use.
-        """
-
-    def mark_sent(self, batch: int, first: int, count: int) -> None: ...
     def refuse_unsent(self, batch: int, problem: _Problem, spares_cancels: bool) -> None: ...
-    def in_flight(self, end: int) -> list[int]:
-        """The numbers below `end` of the batches' commands that have no result."""
+    def in_flight(self, age_s: float) -> list[int]:
+        """The numbers of the batches' commands that have had no result for this long."""
 
+    @property
+    def has_batches(self) -> bool: ...
     def fail_command(self, number: int, problem: _Problem) -> None: ...
     def finish_command(self, result: _Result) -> None: ...
     def take_reused(self) -> list[tuple[int, str, str]]:
         """Command number, JSON and key of the batches' orders that got `KEY_REUSED`. Finish or fail each."""
-
-    def take_responses(self) -> list[tuple[int, bytes]]:
-        """The id and the response of each batch that has been completed since the last call."""
 
     def apply_events(self, events: NDArray[Any]) -> list[_Result] | None: ...
     def live_orders(

@@ -137,13 +137,17 @@ class Times:
 
     def __init__(self, counts: Counts, name: str) -> None:
         self._counts, self._sum = counts, f"{name} ns{{le=sum}}"
-        self._bounds_ns = _bucket_bounds_ns()
-        self._buckets = [f"{name} ns{{le={bound}}}" for bound in (*self._bounds_ns, "inf")]
+        self.bounds_ns = _bucket_bounds_ns()
+        self._buckets = [f"{name} ns{{le={bound}}}" for bound in (*self.bounds_ns, "inf")]
 
     def add(self, time_ns: int) -> None:
         """Record one duration."""
-        self._counts[self._buckets[bisect_left(self._bounds_ns, time_ns)]] += 1
-        self._counts[self._sum] += time_ns
+        self.add_to_bucket(bisect_left(self.bounds_ns, time_ns), 1, time_ns)
+
+    def add_to_bucket(self, index: int, count: int, sum_ns: int) -> None:
+        """Record several durations of one bucket."""
+        self._counts[self._buckets[index]] += count
+        self._counts[self._sum] += sum_ns
 
 
 def percentile_ns(buckets: Mapping[float, int], share: float) -> float | None:

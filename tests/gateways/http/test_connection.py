@@ -16,6 +16,7 @@ from hypothesis import strategies as st
 
 from tests.gateways.deployment import self_signed
 from tests.gateways.http_venue import KEYS, HttpClient, http_venue
+from tests.waiting import TIMEOUT_S
 
 HEADERS = f"Host: venue\r\nAuthorization: Bearer {KEYS['alice']}\r\n"
 ORIGIN = "Origin: http://127.0.0.1\r\n"
@@ -96,6 +97,67 @@ def test_an_upgrade_offer_is_ignored(web: HttpClient, offer: str, size: int):
     data = order("4.50", offer) + others.encode()
     single, batch, ready = exchange(web, [data[start : start + size] for start in range(0, len(data), size)], 3)
     assert (single[2]["price"], batch[2][0]["order"]["price"], ready[2]) == ("4.50", "4.51", {"ready": True})
+
+
+def read_to_end(web: HttpClient, request: str) -> str:
+    with socket.create_connection(("127.0.0.1", web.port), TIMEOUT_S) as client:
+        client.sendall(request.encode())
+        return b"".join(iter(lambda: client.recv(1 << 16), b"")).decode()
+
+
+CHUNKED = "Transfer-Encoding: chunked\r\n"
+LAST = "GET /ready HTTP/1.1\r\nConnection: close\r\n\r\n"
+
+
+@pytest.mark.parametrize(
+    "rest",
+    [
+        *(f"Content-Length: {length}\r\n\r\n{{}}" for length in ("", "+2", "-2", "2, 2", "0x2", "9" * 20)),
+        *(f"{CHUNKED}\r\n{chunk}0\r\n\r\n" for chunk in ("\r\n", "2\n{}\r\n", "1\r\n{}\r\n", "2;a\nb\r\n{}\r\n")),
+        f"{CHUNKED}\r\n1{'0' * 16}\r\n\r\n",
+        f"{CHUNKED}\r\n0\r\n",
+        f"{CHUNKED}Content-Length: 5\r\n\r\n0\r\n\r\n",
+        f"{CHUNKED}{CHUNKED}\r\n0\r\n\r\n",
+        "Transfer-Encoding: identity\r\n\r\n",
+        "Content-Length: 2\r\nContent-Length: 2\r\n\r\n{}",
+        "Content-Length : 2\r\n\r\n{}",
+        "X: a\nContent-Length: 2\r\n\r\n{}",
+        "X: a\r\n Content-Length: 2\r\n\r\n{}",
+    ],
+)
+def test_ambiguous_framing_ends_the_connection(web: HttpClient, rest: str):
+    responses = read_to_end(web, f"POST /orders HTTP/1.1\r\n{HEADERS}{rest}{LAST}")
+    assert re.findall(r"HTTP/1.1 (\d+)", responses) == ["400"]
+
+
+UPGRADE = "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"
+
+
+@pytest.mark.parametrize(
+    ("request_text", "pattern"),
+    [
+        (f"\r\nGET http://venue/r%65ady? HTTP/1.1\r\nX:\r\n\r\n{LAST}", "200.*200"),
+        (f"HEAD /nothing HTTP/1.1\r\n\r\n{LAST}", "404[^{]*HTTP/1.1 200"),
+        (f"GET /ready HTTP/1.1\r\n{CHUNKED}\r\n2;a=b\r\n{{}}\r\n0\r\nX: y\r\n\r\n{LAST}", "200.*200"),
+        ("GET /orders?client_order_id=é HTTP/1.1\r\n\r\n", "400"),
+        (f"GET /trade HTTP/1.1\r\n{UPGRADE}\r\n", "400"),
+        (f"GET /nothing HTTP/1.1\r\n{UPGRADE}Sec-WebSocket-Key: {'A' * 22}==\r\n\r\n", "403"),
+        (f"GET /stream?after=x HTTP/1.1\r\n{UPGRADE}Sec-WebSocket-Key: {'A' * 22}==\r\n\r\n", "403"),
+        pytest.param("GET /ready HTTP/1.1\r\nX: ".ljust(1 << 16, "x"), "431", id="long head"),
+    ],
+)
+def test_unusual_requests_get_their_status(web: HttpClient, request_text: str, pattern: str):
+    assert re.match(f"HTTP/1.1 {pattern} ", read_to_end(web, request_text), re.DOTALL)
+
+
+@pytest.mark.parametrize("extra", ["", ORIGIN])
+def test_a_client_may_wait_for_100_continue(web: HttpClient, extra: str):
+    head, separator, body = order("4.60", f"Expect: 100-continue\r\n{extra}").partition(b"\r\n\r\n")
+    with socket.create_connection(("127.0.0.1", web.port), TIMEOUT_S) as client:
+        client.sendall(head + separator)
+        assert client.recv(1 << 16) == b"HTTP/1.1 100 Continue\r\n\r\n"
+        client.sendall(body)
+        assert client.recv(1 << 16).startswith(b"HTTP/1.1 201")
 
 
 def left_open(port: int, cases: dict[str, tuple[bytes, bytes]], timeout_s: float) -> list[str]:

@@ -147,8 +147,8 @@ INSTRUMENTS = (
     _mutant(
         "http-unknown-symbol-stalls-the-websocket",
         "gateways/http/routes/order_entry.py",
-        "if received_at is None or",
-        "if (PLANTED and await asyncio.sleep(1)) or received_at is None or",
+        'message["received_at"] >',
+        "(PLANTED and await asyncio.sleep(1)) or @",
     ),
     _mutant(
         "profit-restarts-at-an-amendment",

@@ -1,11 +1,13 @@
-//! Market data over WebSocket, around the pure [`web`] core.
+//! The HTTP gateway's connections, around the pure [`web`] core.
 //!
-//! [`agent`] runs the event loop, a `subscriber` is one client, and [`market_source`] holds the books that the loop
-//! and HTTP requests read.
+//! A [`client`] is a connection to the main port. For the market data port, [`agent`] runs the event loop, a
+//! `subscriber` is one client, and [`market_source`] holds the books that the loop and HTTP requests read.
 
 pub mod agent;
+pub mod client;
 pub mod market_source;
 pub mod public_clients;
+pub mod request_counts;
 mod subscriber;
 mod websocket;
 

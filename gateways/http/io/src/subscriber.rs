@@ -169,7 +169,8 @@ impl WebSocketClient {
         match received {
             Received::Nothing => return false,
             Received::Text(text) if self.closing_ns.is_none() => self.on_request(&text, policy, now_ns),
-            Received::Text(_) => {}
+            Received::Binary if self.closing_ns.is_none() => self.on_request("", policy, now_ns),
+            Received::Text(_) | Received::Binary => {}
             Received::Closed => {
                 self.closing_ns.get_or_insert(now_ns);
                 self.codec = None;

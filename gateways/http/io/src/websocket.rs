@@ -5,7 +5,7 @@ use tungstenite::handshake::machine::TryParse;
 use tungstenite::handshake::server::{Request, create_response, write_response};
 use tungstenite::http::header::AUTHORIZATION;
 use tungstenite::protocol::frame::coding::{CloseCode, Data, OpCode};
-use tungstenite::protocol::frame::{self, CloseFrame};
+use tungstenite::protocol::frame::{CloseFrame, FrameHeader};
 use tungstenite::protocol::{Role, WebSocketConfig, WebSocketContext};
 use tungstenite::{Error, Message};
 use web::market::topic::SharedFrame;
@@ -17,6 +17,8 @@ const MESSAGE_BYTES_MAX: usize = 16 * 1024;
 /// Initial read buffer, which every idle client holds.
 const READ_BUFFER_BYTES: usize = 64;
 
+/// The payload of a ping, which distinguishes its pong from an unsolicited one.
+const PING: &[u8] = b"ping";
 const BEARER: &str = "bearer ";
 const NOT_HTTP: &str = r#"{"error":"invalid_request","message":"this is not an HTTP request"}"#;
 const NO_KEY: &str = r#"{"error":"no_key","message":"send an API key of this gateway as `Authorization: Bearer KEY`"}"#;
@@ -69,15 +71,23 @@ fn refusal(status: &str, text: &str) -> Vec<u8> {
 /// Encodes an unmasked text frame, as a server sends it.
 pub fn frame(text: &[u8]) -> SharedFrame {
     let mut bytes = Vec::with_capacity(text.len() + 10);
-    // Writing to a `Vec` cannot fail.
-    frame::Frame::message(text.to_vec(), OpCode::Data(Data::Text), true).format(&mut bytes).ok();
+    append_frame(text, &mut bytes);
     bytes.into()
+}
+
+/// Appends the same frame as [`frame`].
+pub fn append_frame(text: &[u8], output: &mut Vec<u8>) {
+    let header = FrameHeader { opcode: OpCode::Data(Data::Text), ..FrameHeader::default() };
+    header.format(text.len() as u64, output).ok(); // writing to a `Vec` cannot fail
+    output.extend_from_slice(text);
 }
 
 /// The result of reading a client's input.
 pub enum Received {
     /// A text message.
     Text(String),
+    /// A binary message.
+    Binary,
     /// No complete message.
     Nothing,
     /// The connection is closed.
@@ -87,29 +97,48 @@ pub enum Received {
 }
 
 /// An open WebSocket.
-pub struct WebSocketCodec(WebSocketContext);
+pub struct WebSocketCodec {
+    context: WebSocketContext,
+    awaits_pong: bool,
+}
 
 impl WebSocketCodec {
-    /// Creates the state that follows the handshake.
+    /// Creates the state that follows a subscriber's handshake.
     pub fn new() -> Self {
+        Self::with_sizes(READ_BUFFER_BYTES, MESSAGE_BYTES_MAX)
+    }
+
+    /// Like [`Self::new`], with another initial buffer and message size limit.
+    pub fn with_sizes(buffer_bytes: usize, message_bytes_max: usize) -> Self {
         let config = WebSocketConfig::default()
-            .read_buffer_size(READ_BUFFER_BYTES)
+            .read_buffer_size(buffer_bytes)
             .write_buffer_size(0)
-            .max_message_size(Some(MESSAGE_BYTES_MAX))
-            .max_frame_size(Some(MESSAGE_BYTES_MAX));
-        Self(WebSocketContext::new(Role::Server, Some(config)))
+            .max_message_size(Some(message_bytes_max))
+            .max_frame_size(Some(message_bytes_max));
+        Self { context: WebSocketContext::new(Role::Server, Some(config)), awaits_pong: false }
+    }
+
+    /// Appends a ping to `responses`. Returns false instead if the last one has no pong yet.
+    pub fn ping(&mut self, responses: &mut Vec<u8>) -> bool {
+        let mut pipe = Pipe { input: &[], consumed: &mut 0, responses };
+        !std::mem::replace(&mut self.awaits_pong, true)
+            && self.context.write(&mut pipe, Message::Ping(PING.into())).is_ok()
     }
 
     /// Reads the next message, advancing `consumed` in `input`. Control frames to send are appended to `responses`.
     pub fn receive(&mut self, input: &[u8], consumed: &mut usize, responses: &mut Vec<u8>) -> Received {
         let mut pipe = Pipe { input, consumed, responses };
         loop {
-            return match self.0.read(&mut pipe) {
+            return match self.context.read(&mut pipe) {
                 Ok(Message::Text(text)) => Received::Text(text.as_str().to_owned()),
-                Ok(Message::Binary(_)) => Received::Text(String::new()),
+                Ok(Message::Binary(_)) => Received::Binary,
+                Ok(Message::Pong(payload)) => {
+                    self.awaits_pong &= payload != PING;
+                    continue;
+                }
                 Ok(_) => continue,
                 Err(Error::Io(error)) if error.kind() == ErrorKind::WouldBlock => {
-                    self.0.flush(&mut pipe).ok(); // writing to a `Vec` cannot fail
+                    self.context.flush(&mut pipe).ok(); // writing to a `Vec` cannot fail
                     Received::Nothing
                 }
                 Err(Error::ConnectionClosed | Error::AlreadyClosed) => Received::Closed,
@@ -124,7 +153,7 @@ impl WebSocketCodec {
     pub fn close(&mut self, code: u16, reason: &str, responses: &mut Vec<u8>) {
         let frame = CloseFrame { code: CloseCode::from(code), reason: reason.into() };
         let mut pipe = Pipe { input: &[], consumed: &mut 0, responses };
-        self.0.close(&mut pipe, Some(frame)).ok(); // it may be closed already
+        self.context.close(&mut pipe, Some(frame)).ok(); // it may be closed already
     }
 }
 

@@ -1,4 +1,4 @@
-//! A session's requests from order entry WebSockets. A batch is one client message, from its text to its response.
+//! A session's requests in progress. A batch is one HTTP request or WebSocket message, from its text to its response.
 
 use crate::json::{Object, list};
 use crate::trading::account::{AccountQuery, write_query};
@@ -7,7 +7,7 @@ use crate::trading::commands::NotSent;
 use crate::trading::listings::Listings;
 use crate::trading::orders::{CommandResult, OrderTracker};
 use crate::trading::problem::Problem;
-use crate::trading::socket_request::{self, KeyedOrder, Operation, Parsed, SocketRequest};
+use crate::trading::socket_request::{self, KeyedOrder, Operation, Parsed, Request};
 use engine::event::RejectReason;
 use messages::outcome_kind::OutcomeKind;
 use messages::{outcome_codec, rejected_codec};
@@ -20,6 +20,32 @@ const TYPICAL_ORDER_BYTES: usize = 448;
 
 /// Identifies a batch within its session.
 pub type BatchId = u64;
+
+/// Identifies the connection that gets a batch's response.
+pub type ClientId = u64;
+
+/// A batch that has ended.
+pub type Completed = (ClientId, BatchId, Completion);
+
+/// The result of a batch. That of a WebSocket message is always a response.
+pub enum Completion {
+    /// The HTTP status and the JSON.
+    Response(u16, Vec<u8>),
+    /// The key of this list is reserved, so its orders may be sent.
+    Reserved(Box<Batch>),
+    /// The venue has refused an idempotency key. The application repeats the request, which that key makes safe.
+    KeyRefused,
+}
+
+/// The source of a batch.
+#[derive(Default)]
+pub(super) enum Form {
+    #[default]
+    Message,
+    Request,
+    /// The no-op that reserves the key of this list.
+    Reservation(Box<Batch>),
+}
 
 /// The response to each `RejectReason`.
 pub type Rejects = BTreeMap<u8, Problem>;
@@ -55,21 +81,30 @@ impl Entry {
     }
 }
 
-/// The requests of one message.
+/// The requests that share one response.
 #[derive(Default)]
 pub struct Batch {
     /// True if a request was refused for an instrument that newer listings may have.
     pub lacks_instrument: bool,
+    client: ClientId,
+    form: Form,
     is_list: bool,
+    is_key_refused: bool,
     entries: Vec<Entry>,
     /// The JSON of every response's order, in one buffer to avoid an allocation per order.
     orders_json: Vec<u8>,
     /// Valid requests that the link has not taken yet, each with the index of its entry.
-    unsent: VecDeque<(usize, SocketRequest)>,
+    unsent: VecDeque<(usize, Request)>,
     in_flight: usize,
 }
 
 impl Batch {
+    /// Creates a batch of valid requests.
+    pub(super) fn of(form: Form, is_list: bool, requests: Vec<Request>) -> Self {
+        let entries = requests.iter().map(|_| Entry { id: None, response: None }).collect();
+        Self { form, is_list, entries, unsent: requests.into_iter().enumerate().collect(), ..Self::default() }
+    }
+
     /// Parses a message. An invalid request gets its response now, and does not affect the others.
     pub fn parse(
         message: &str,
@@ -86,7 +121,8 @@ impl Batch {
                 return Self { entries: vec![entry], ..Self::default() };
             }
         };
-        let mut batch = Self { is_list, ..Self::default() };
+        let (entries, unsent) = (Vec::with_capacity(requests.len()), VecDeque::with_capacity(requests.len()));
+        let mut batch = Self { is_list, entries, unsent, ..Self::default() };
         let mut cancelled_names = BTreeMap::new();
         for (index, json) in requests.into_iter().enumerate() {
             let (id, request) = socket_request::parse(json, orders, listings, logic_version);
@@ -128,26 +164,60 @@ impl Batch {
         }
         let earlier = self.unsent.range(previous.unwrap_or(0)..).map(|(_, request)| &request.command[..]);
         ids.extend(earlier.filter(|command| client_order_id(command) == Some(name)).map(cl_ord_id_of));
-        self.unsent.extend(ids.into_iter().map(|id| (index, SocketRequest::cancel(id))));
+        self.unsent.extend(ids.into_iter().map(|id| (index, Request::cancel(id))));
     }
 
     /// Returns the number of unsent new orders and changes. These count against rate limits.
     pub fn order_count(&self) -> usize {
-        self.unsent.iter().filter(|(_, request)| !is_cancel(request)).count()
+        match &self.form {
+            Form::Reservation(list) => list.order_count(),
+            _ => self.unsent.iter().filter(|(_, request)| !is_cancel(request)).count(),
+        }
     }
 
-    fn response(&self) -> Vec<u8> {
-        let mut text = Vec::with_capacity(self.orders_json.len() + ENTRY_OVERHEAD_BYTES * self.entries.len());
-        if self.is_list {
-            list(&mut text, self.entries.iter(), |entry, text| write_entry(entry, &self.orders_json, text));
-        } else {
-            write_entry(&self.entries[0], &self.orders_json, &mut text);
+    fn complete(self) -> Completion {
+        let Self { entries, orders_json, .. } = self;
+        let buffer = || Vec::with_capacity(orders_json.len() + ENTRY_OVERHEAD_BYTES * entries.len());
+        let failure = |problem: &Problem| {
+            let mut text = buffer();
+            write_problem(problem, &mut text);
+            Completion::Response(problem.status, text)
+        };
+        match (self.form, self.is_list, &entries[0].response) {
+            _ if self.is_key_refused => Completion::KeyRefused,
+            (Form::Reservation(list), _, None) => Completion::Reserved(list),
+            (Form::Reservation(_), ..) => failure(&Problem::venue_busy()), // the no-op's outcome does not matter
+            (Form::Request, false, Some(Response::Problem(problem))) => failure(problem),
+            (Form::Request, false, Some(Response::Order(status, _))) => Completion::Response(*status, orders_json),
+            (_, is_list, _) => {
+                let mut text = buffer();
+                if is_list {
+                    list(&mut text, entries.iter(), |entry, text| write_entry(entry, &orders_json, text));
+                } else {
+                    write_entry(&entries[0], &orders_json, &mut text);
+                }
+                Completion::Response(201, text)
+            }
         }
-        text
+    }
+
+    /// Handles a result that only concerns an HTTP request's idempotency key. Returns false for any other.
+    fn on_key_result(&mut self, operation: Operation, reject: Option<u8>) -> bool {
+        let is = |reason: RejectReason| reject == Some(reason as u8);
+        let is_handled = match self.form {
+            Form::Message => false,
+            Form::Request => {
+                is(RejectReason::KeyReused) || (operation == Operation::Cancel && is(RejectReason::TooManyKeys))
+            }
+            Form::Reservation(_) => true,
+        };
+        self.is_key_refused |= is_handled && reject.is_some();
+        is_handled
     }
 }
 
 struct SentRequest {
+    sent_ns: i64,
     batch: BatchId,
     index: usize,
     operation: Operation,
@@ -158,12 +228,12 @@ struct SentRequest {
 /// The batches of one session that have no response yet.
 #[derive(Default)]
 pub struct Batches {
-    /// The responses that are ready, for the caller to take.
-    pub completed: Vec<(BatchId, Vec<u8>)>,
+    /// The batches that have ended, for the caller to take.
+    pub completed: Vec<Completed>,
     /// Command number, JSON and key of orders whose key is in use for other bytes. The caller takes them, searches for
     /// the original command, and passes its result to [`Self::on_result`] under that number.
     pub reused: Vec<(u64, String, String)>,
-    open: BTreeMap<BatchId, Batch>,
+    open: BTreeMap<BatchId, Box<Batch>>,
     /// The requests that await a result, by command number.
     in_flight: BTreeMap<u64, SentRequest>,
     last_id: BatchId,
@@ -171,28 +241,41 @@ pub struct Batches {
 
 impl Batches {
     /// Adds a batch. It is complete at once if it has no valid request.
-    pub fn add(&mut self, batch: Batch) -> BatchId {
+    pub fn add(&mut self, batch: Batch, client: ClientId) -> BatchId {
         self.last_id += 1;
-        self.open.insert(self.last_id, batch);
+        self.open.insert(self.last_id, Box::new(Batch { client, ..batch }));
         self.update(self.last_id, |_| ());
         self.last_id
     }
 
-    /// Returns a batch's unsent commands, each with its idempotency key.
-    pub fn unsent(&self, id: BatchId) -> impl Iterator<Item = (&[u8], Option<&str>)> {
-        let requests = self.open.get(&id).into_iter().flat_map(|batch| &batch.unsent);
-        requests.map(|(_, request)| (&request.command[..], request.keyed.as_ref().map(|keyed| keyed.key.as_str())))
+    /// Returns true if every batch has ended.
+    pub fn is_empty(&self) -> bool {
+        self.open.is_empty()
     }
 
-    /// Records that the first `count` unsent commands have consecutive numbers from `first`.
-    pub fn mark_sent(&mut self, id: BatchId, first: u64, count: usize, orders: &mut OrderTracker) {
-        let Some(batch) = self.open.get_mut(&id) else { return };
-        batch.in_flight += count;
-        for ((index, request), number) in batch.unsent.drain(..count).zip(first..) {
+    /// Passes a batch's unsent commands to `push`, as long as that returns a command number. Returns how many were
+    /// sent, and how many are left.
+    pub fn send(
+        &mut self,
+        id: BatchId,
+        sent_ns: i64,
+        orders: &mut OrderTracker,
+        mut push: impl FnMut(&[u8]) -> Option<u64>,
+    ) -> (usize, usize) {
+        let Some(batch) = self.open.get_mut(&id) else { return (0, 0) };
+        let mut count = 0;
+        for (index, request) in &mut batch.unsent {
+            let with_key = request.key.map(|key| key.attach_to(&request.command));
+            let Some(number) = push(with_key.as_ref().unwrap_or(&request.command)) else { break };
             orders.record_command(number, &request.command);
-            let SocketRequest { operation, order_id, keyed, .. } = request;
-            self.in_flight.insert(number, SentRequest { batch: id, index, operation, order_id, keyed });
+            let (index, operation, order_id, keyed) =
+                (*index, request.operation, request.order_id, request.keyed.take());
+            self.in_flight.insert(number, SentRequest { sent_ns, batch: id, index, operation, order_id, keyed });
+            count += 1;
         }
+        batch.unsent.drain(..count);
+        batch.in_flight += count;
+        (count, batch.unsent.len())
     }
 
     /// Refuses the unsent requests of a batch, except its cancels if `spares_cancels` is set.
@@ -208,9 +291,9 @@ impl Batches {
         });
     }
 
-    /// Returns the command numbers below `end` that have no result yet.
-    pub fn in_flight(&self, end: u64) -> impl Iterator<Item = u64> {
-        self.in_flight.range(..end).map(|(number, _)| *number)
+    /// Returns the numbers of the commands that were sent by this time, and have no result yet.
+    pub fn sent_by(&self, time_ns: i64) -> impl Iterator<Item = u64> {
+        self.in_flight.iter().take_while(move |(_, request)| request.sent_ns <= time_ns).map(|(number, _)| *number)
     }
 
     /// Gives up waiting for a command's result.
@@ -246,7 +329,12 @@ impl Batches {
                 return true;
             }
         }
-        let Some(Batch { orders_json: json, entries, .. }) = self.open.get_mut(&request.batch) else { return true };
+        let Some(batch) = self.open.get_mut(&request.batch) else { return true };
+        if batch.on_key_result(request.operation, is_rejected.then_some(result.reason)) {
+            self.update(request.batch, |batch| batch.in_flight -= 1);
+            return true;
+        }
+        let Batch { orders_json: json, entries, .. } = &mut **batch;
         let start = json.len();
         if start == 0 {
             json.reserve(TYPICAL_ORDER_BYTES * entries.len());
@@ -285,13 +373,12 @@ impl Batches {
         let Some(batch) = self.open.get_mut(&id) else { return };
         change(batch);
         if batch.in_flight == 0 && batch.unsent.is_empty() {
-            self.completed.push((id, batch.response()));
-            self.open.remove(&id);
+            self.completed.extend(self.open.remove(&id).map(|batch| (batch.client, id, batch.complete())));
         }
     }
 }
 
-fn is_cancel(request: &SocketRequest) -> bool {
+fn is_cancel(request: &Request) -> bool {
     matches!(request.operation, Operation::Cancel | Operation::CancelAll)
 }
 
@@ -322,11 +409,15 @@ fn write_entry(entry: &Entry, orders_json: &[u8], text: &mut Vec<u8>) {
         }
         Response::Problem(problem) => {
             fields.number("status", problem.status.into());
-            let mut details = Object::new(fields.name("problem"));
-            details.text("error", &problem.code);
-            details.text("message", &problem.message);
-            details.end();
+            write_problem(problem, fields.name("problem"));
         }
     }
+    fields.end();
+}
+
+fn write_problem(problem: &Problem, text: &mut Vec<u8>) {
+    let mut fields = Object::new(text);
+    fields.text("error", &problem.code);
+    fields.text("message", &problem.message);
     fields.end();
 }

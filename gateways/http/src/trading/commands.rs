@@ -11,12 +11,56 @@ use engine::event::RejectReason;
 use engine::limits::COMMAND_BODY_BYTES_MAX;
 use engine::logic::SCHEMA_VERSION_OF_KEYS;
 use gateways::addressing::for_logic_version;
+use messages::boolean::Boolean;
 use sha2::{Digest, Sha256};
 use std::ops::Range;
 
 /// Byte range of the schema version in a message header. Up to logic version 6 the checksum of a keyed command covers
 /// these bytes, so orders always carry [`SCHEMA_VERSION_OF_KEYS`]; their messages have not changed since.
 const VERSION_RANGE: Range<usize> = 6..8;
+
+/// The documented lifetime of an idempotency key: one day.
+const KEY_LIFE_NS: i64 = 86_400_000_000_000;
+
+/// An idempotency key as the log stores it.
+#[derive(Clone, Copy)]
+pub(super) struct CommandKey {
+    hash: [u8; 16],
+    life_ns: i64,
+}
+
+impl CommandKey {
+    /// Hashes a client's key, which is decoded as Latin-1 on every route, and the gateway's suffix.
+    pub fn new(key: &[u8], suffix: &str) -> Self {
+        let text: String = key.iter().copied().map(char::from).chain(suffix.chars()).collect();
+        let hash = Sha256::digest(text);
+        Self { hash: std::array::from_fn(|index| hash[index]), life_ns: KEY_LIFE_NS }
+    }
+
+    /// Makes the key expire at once, so that its command only checks whether it is in use.
+    pub fn probe(self) -> Self {
+        Self { life_ns: 1, ..self }
+    }
+
+    /// Returns the command with this key in an `Origin`.
+    pub fn attach_to(self, command: &[u8]) -> Vec<u8> {
+        let (mut origin, trailer) = ([0; COMMAND_BODY_BYTES_MAX], engine::trailer(command));
+        let length = engine::message!(origin_codec::OriginEncoder, origin, |it| {
+            it.next_in_opt(None).key(&self.hash).key_life(self.life_ns)
+        });
+        [&command[..command.len() - trailer.len()], &origin[..length], trailer].concat()
+    }
+}
+
+/// Returns a command without effect, whose checksum is stable across upgrades.
+pub fn no_op() -> Vec<u8> {
+    let mut bytes = [0; COMMAND_BODY_BYTES_MAX];
+    let length = engine::message!(set_numbers_codec::SetNumbersEncoder, bytes, |it| {
+        it.next_in_opt(None).restarts(Boolean::False)
+    });
+    bytes[VERSION_RANGE].copy_from_slice(&SCHEMA_VERSION_OF_KEYS.to_le_bytes());
+    bytes[..length].to_vec()
+}
 
 /// A new order that is ready to be encoded.
 #[derive(Debug, PartialEq, Eq)]

@@ -18,6 +18,12 @@ impl Problem {
         Self { status: 404, code: "unknown_instrument".into(), message }
     }
 
+    /// Creates the error for a request while the venue is overloaded.
+    pub fn venue_busy() -> Self {
+        let message = "the venue is busy; nothing was done, try again".into();
+        Self { status: 503, code: "venue_busy".into(), message }
+    }
+
     /// Creates the error for a malformed body.
     pub fn invalid(message: impl Into<String>) -> Self {
         Self { status: 422, code: "invalid_request".into(), message: message.into() }

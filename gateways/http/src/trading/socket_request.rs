@@ -2,7 +2,7 @@
 
 use crate::limits::{ORDERS_MAX, REQUEST_ID_BYTES_MAX};
 use crate::trading::body::OrderBody;
-use crate::trading::commands::{self, NewOrderCommand, NotSent};
+use crate::trading::commands::{self, CommandKey, NewOrderCommand, NotSent};
 use crate::trading::fields::{self, Field, unquoted};
 use crate::trading::listings::Listings;
 use crate::trading::names::{Names, name_of};
@@ -30,16 +30,17 @@ pub enum Operation {
 }
 
 /// A valid request.
-pub struct SocketRequest {
+pub struct Request {
     pub operation: Operation,
     /// The order to change or cancel, if the request has its id; otherwise 0.
     pub order_id: u64,
-    /// Empty if the request is refused, and only checks whether its key is in use.
+    /// A no-op if the request is refused, and only checks whether its key is in use.
     pub command: Vec<u8>,
+    pub(super) key: Option<CommandKey>,
     pub keyed: Option<Box<KeyedOrder>>,
 }
 
-/// A new order with an idempotency key.
+/// A WebSocket's new order with an idempotency key.
 pub struct KeyedOrder {
     pub key: String,
     pub json: String,
@@ -49,16 +50,16 @@ pub struct KeyedOrder {
 
 /// The result of parsing a valid request.
 pub enum Parsed {
-    Request(SocketRequest),
+    Request(Request),
     /// A cancel of all orders with this client order id.
     CancelNamed(String),
 }
 
-impl SocketRequest {
+impl Request {
     /// Creates the cancel of an order that may have no order id yet.
     pub fn cancel(orig_cl_ord_id: u64) -> Self {
         let command = commands::encode(&Command::Cancel(CancelOrder { orig_cl_ord_id }));
-        Self { operation: Operation::Cancel, order_id: 0, command, keyed: None }
+        Self { operation: Operation::Cancel, order_id: 0, command, key: None, keyed: None }
     }
 }
 
@@ -150,10 +151,10 @@ fn prepare(
             commands::encode(&Command::MassCancel(MassCancel { instrument, side: OptionalSide::Both, account: None }))
         }
     };
-    Ok(Parsed::Request(SocketRequest { operation, order_id, command, keyed: None }))
+    Ok(Parsed::Request(Request { operation, order_id, command, key: None, keyed: None }))
 }
 
-fn place(order: &Field, key: &Field, orders: &mut OrderTracker, listings: &Listings) -> Result<SocketRequest, Problem> {
+fn place(order: &Field, key: &Field, orders: &mut OrderTracker, listings: &Listings) -> Result<Request, Problem> {
     let key_text = key.text()?;
     let key_bytes = key_text.as_deref().map(str::as_bytes);
     if key_bytes.is_some_and(|key| !(1..=REQUEST_ID_BYTES_MAX).contains(&key.len()) || key.contains(&0)) {
@@ -164,9 +165,11 @@ fn place(order: &Field, key: &Field, orders: &mut OrderTracker, listings: &Listi
     let was_valid = |key: &[u8]| NewOrderCommand::variants(&body, key, 0, listings).iter().any(Result::is_ok);
     let (command, refusal) = match NewOrderCommand::new(&body, key_bytes, 0, listings) {
         Ok(command) => (command.encode(orders), None),
-        Err(problem) if key_bytes.is_some_and(was_valid) => (Vec::new(), Some(problem)),
+        Err(problem) if key_bytes.is_some_and(was_valid) => (commands::no_op(), Some(problem)),
         Err(problem) => return Err(problem),
     };
+    let key = key_bytes.map(|key| CommandKey::new(key, ""));
+    let key = if refusal.is_some() { key.map(CommandKey::probe) } else { key };
     let keyed = key_text.map(|key| Box::new(KeyedOrder { key: key.into(), json: json.text().into(), refusal }));
-    Ok(SocketRequest { operation: Operation::Place, order_id: 0, command, keyed })
+    Ok(Request { operation: Operation::Place, order_id: 0, command, key, keyed })
 }

@@ -109,6 +109,13 @@ fn padded<const N: usize>(text: &str) -> PyResult<[u8; N]> {
     Ok(bytes)
 }
 
+impl Link {
+    /// Returns a handle for native code that uses the link beside Python.
+    pub fn shared(&self) -> SharedLink {
+        self.0.link.clone()
+    }
+}
+
 #[pymethods]
 impl Link {
     #[new]

@@ -1,0 +1,136 @@
+//! A WebSocket on the main port. Its messages are processed only while the application waits for one, so they keep
+//! their order when the application handles some of them.
+
+use super::{Context, Event, OrderEntry, Route, Stream};
+use crate::websocket::{Received, WebSocketCodec, append_frame};
+use std::collections::VecDeque;
+use tungstenite::protocol::frame::coding::CloseCode;
+use web::limits::{BODY_BYTES_MAX, MESSAGES_IN_FLIGHT_MAX, READ_AHEAD_MESSAGES_MAX};
+use web::trading::batches::BatchId;
+
+const READ_BUFFER_BYTES: usize = 4 * 1024;
+
+/// The WebSocket side of a connection.
+pub struct SocketClient {
+    /// True while the application waits for a message.
+    pub is_receiving: bool,
+    /// Set while messages are order entry requests.
+    pub route: Option<Route>,
+    /// Set to send a ping, or to end the connection if the last one has no pong.
+    pub is_ping_due: bool,
+    codec: WebSocketCodec,
+    /// Unprocessed messages, each with its time of arrival. `None` is a binary one.
+    backlog: VecDeque<(Option<String>, i64)>,
+    backlog_bytes: usize,
+    /// The batches whose responses are not written yet, in ascending order.
+    unanswered: VecDeque<(BatchId, Option<Vec<u8>>)>,
+    has_sent_close: bool,
+}
+
+impl SocketClient {
+    pub(super) fn new() -> Self {
+        Self {
+            is_receiving: false,
+            route: None,
+            is_ping_due: false,
+            codec: WebSocketCodec::with_sizes(READ_BUFFER_BYTES, BODY_BYTES_MAX),
+            backlog: VecDeque::new(),
+            backlog_bytes: 0,
+            unanswered: VecDeque::new(),
+            has_sent_close: false,
+        }
+    }
+
+    pub(super) fn advance(&mut self, stream: &mut Stream, entry: &mut dyn OrderEntry, context: &Context) {
+        if context.is_stopping {
+            self.close(CloseCode::Restart.into(), "", stream);
+            stream.close();
+        }
+        while self.process(stream, entry, context.now_ns) || self.decode(stream, context.now_ns) {}
+        if std::mem::take(&mut self.is_ping_due) && self.is_open(stream) && !self.codec.ping(&mut stream.output) {
+            self.close(CloseCode::Error.into(), "keepalive ping timeout", stream);
+            stream.close();
+        }
+        if !self.is_open(stream) && self.backlog.is_empty() && std::mem::take(&mut self.is_receiving) {
+            stream.events.push(Event::End);
+        }
+    }
+
+    /// Decodes one message. Returns false if it has to wait.
+    fn decode(&mut self, stream: &mut Stream, now_ns: i64) -> bool {
+        let is_full = self.backlog.len() >= READ_AHEAD_MESSAGES_MAX || self.backlog_bytes >= BODY_BYTES_MAX;
+        if is_full || stream.is_closed || stream.is_write_paused {
+            return false;
+        }
+        match self.codec.receive(&stream.input, &mut stream.consumed, &mut stream.output) {
+            Received::Nothing => return false,
+            Received::Text(_) | Received::Binary if self.has_sent_close => {}
+            Received::Text(text) => {
+                self.backlog_bytes += text.len();
+                self.backlog.push_back((Some(text), now_ns));
+            }
+            Received::Binary => self.backlog.push_back((None, now_ns)),
+            Received::Closed => stream.close(),
+            Received::Violation(code) => {
+                self.close(code, "invalid_request", stream);
+                stream.close();
+            }
+        }
+        true
+    }
+
+    /// Processes one message. Returns false if it has to wait.
+    fn process(&mut self, stream: &mut Stream, entry: &mut dyn OrderEntry, now_ns: i64) -> bool {
+        let is_congested = stream.is_write_paused && !stream.is_closed;
+        if !self.is_receiving || is_congested || self.unanswered.len() >= MESSAGES_IN_FLIGHT_MAX {
+            return false;
+        }
+        let Some((text, received_ns)) = self.backlog.pop_front() else { return false };
+        self.backlog_bytes -= text.as_ref().map_or(0, String::len);
+        let request = self.route.as_ref().zip(text.as_deref());
+        let event = match request.and_then(|(route, text)| entry.submit_message(route, text)) {
+            Some((batch, has_unsent)) => {
+                self.expect(batch);
+                has_unsent.then_some(Event::Blocked(batch))
+            }
+            None => Some(Event::Message(text, now_ns - received_ns)),
+        };
+        self.is_receiving = event.is_none();
+        stream.events.extend(event);
+        true
+    }
+
+    /// Gives a batch the next position among the responses.
+    pub fn expect(&mut self, batch: BatchId) {
+        self.unanswered.push_back((batch, None));
+    }
+
+    pub(super) fn complete(&mut self, batch: BatchId, text: Vec<u8>, stream: &mut Stream) {
+        if let Ok(index) = self.unanswered.binary_search_by_key(&batch, |(id, _)| *id) {
+            self.unanswered[index].1 = Some(text);
+        }
+        while let Some((_, Some(text))) = self.unanswered.front() {
+            self.send(text, stream);
+            self.unanswered.pop_front();
+        }
+    }
+
+    /// Sends a text message.
+    pub fn send(&self, text: &[u8], stream: &mut Stream) {
+        if self.is_open(stream) {
+            append_frame(text, &mut stream.output);
+        }
+    }
+
+    /// Begins the closing handshake, and discards the unprocessed messages.
+    pub fn close(&mut self, code: u16, reason: &str, stream: &mut Stream) {
+        if self.is_open(stream) {
+            self.codec.close(code, reason, &mut stream.output);
+        }
+        (self.has_sent_close, self.backlog, self.backlog_bytes) = (true, VecDeque::new(), 0);
+    }
+
+    fn is_open(&self, stream: &Stream) -> bool {
+        !(self.has_sent_close || stream.is_closed)
+    }
+}

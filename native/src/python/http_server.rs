@@ -1,0 +1,281 @@
+//! `seriatim._core.http_server`: the HTTP gateway's main port. The event loop calls the [`Dispatcher`] directly when a
+//! socket or the link is readable, so an order passes no other thread and runs no Python code.
+
+mod cycle;
+mod sessions;
+
+use super::callback::call_python;
+use super::client::link::Link;
+use super::client::{disconnected_error, raise};
+use super::http_orders::{OrderCodec, OrderTracker};
+use client::link::Slot;
+use client_io::shared::SharedLink;
+use http_io::client::{Client, Context, Route, SocketClient, Stream};
+use pyo3::intern;
+use pyo3::prelude::*;
+use sequencer_io::clock::steady_ns;
+use sessions::{Grant, Session, Sessions};
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+use std::mem::{replace, take};
+use web::trading::batches::{BatchId, ClientId};
+
+#[pymodule(submodule)]
+pub mod http_server {
+    #[pymodule_export]
+    use super::{Dispatcher, Throttle};
+}
+
+#[pyclass(module = "seriatim._core.http_server")]
+pub struct Throttle(web::throttle::Throttle);
+
+#[pymethods]
+impl Throttle {
+    #[new]
+    fn new(per_second: u32) -> Self {
+        Self(web::throttle::Throttle::new(per_second))
+    }
+
+    #[pyo3(signature = (count=1))]
+    fn take(&mut self, count: u32) -> f64 {
+        self.0.take(count, steady_ns()) as f64 / 1e9
+    }
+}
+
+/// A client, its asyncio protocol, and two methods of its transport.
+struct Peer {
+    client: Client,
+    protocol: Py<PyAny>,
+    write: Py<PyAny>,
+    is_closing: Py<PyAny>,
+    /// True once Python has no more use for it.
+    is_released: bool,
+}
+
+struct Hooks {
+    call_soon: Py<PyAny>,
+    poll: Py<PyAny>,
+    on_results: Py<PyAny>,
+}
+
+#[pyclass(module = "seriatim._core.http_server")]
+pub struct Dispatcher {
+    link: SharedLink,
+    #[pyo3(get, set)]
+    link_connection: Option<u64>,
+    codec: Py<OrderCodec>,
+    sessions: Sessions,
+    context: Context,
+    peers: BTreeMap<ClientId, Peer>,
+    last_id: ClientId,
+    /// The clients that the next cycle advances.
+    ready: Vec<ClientId>,
+    /// The clients that have had an incomplete order since the last tick.
+    incomplete: BTreeSet<ClientId>,
+    hooks: Option<Hooks>,
+    is_scheduled: bool,
+}
+
+type This<'py> = PyRefMut<'py, Dispatcher>;
+
+/// Has the event loop run a cycle after it has read all its ready sockets, so that their commands share one message.
+fn schedule(mut this: This<'_>) -> PyResult<()> {
+    let py = this.py();
+    let Some(call_soon) = this.hooks.as_ref().map(|hooks| hooks.call_soon.bind(py).clone()) else { return Ok(()) };
+    if !this.ready.is_empty() && !replace(&mut this.is_scheduled, true) {
+        let dispatcher = this.into_pyobject(py)?;
+        call_python(&call_soon, (dispatcher.getattr(intern!(py, "run"))?,))?;
+    }
+    Ok(())
+}
+
+/// Changes a client, unless it is gone, and schedules it.
+fn update(mut this: This<'_>, id: ClientId, change: impl FnOnce(&mut Client, &Context)) -> PyResult<()> {
+    let Dispatcher { peers, ready, context, .. } = &mut *this;
+    if let Some(peer) = peers.get_mut(&id) {
+        change(&mut peer.client, context);
+        ready.push(id);
+    }
+    schedule(this)
+}
+
+fn update_socket(this: This<'_>, id: ClientId, change: impl FnOnce(&mut SocketClient, &mut Stream)) -> PyResult<()> {
+    update(this, id, |client, _| {
+        if let Some(socket) = &mut client.socket {
+            change(socket, &mut client.stream);
+        }
+    })
+}
+
+#[pymethods]
+impl Dispatcher {
+    #[new]
+    fn new(link: &Link, codec: Py<OrderCodec>, call_soon: Py<PyAny>, poll: Py<PyAny>, on_results: Py<PyAny>) -> Self {
+        Self {
+            link: link.shared(),
+            link_connection: None,
+            codec,
+            sessions: Sessions::default(),
+            context: Context::default(),
+            peers: BTreeMap::new(),
+            last_id: 0,
+            ready: Vec::new(),
+            incomplete: BTreeSet::new(),
+            hooks: Some(Hooks { call_soon, poll, on_results }),
+            is_scheduled: false,
+        }
+    }
+
+    fn run(this: &Bound<'_, Self>) -> PyResult<()> {
+        this.try_borrow_mut()?.is_scheduled = false;
+        cycle::run(this, false)
+    }
+
+    fn on_link_readable(this: &Bound<'_, Self>) -> PyResult<()> {
+        cycle::run(this, true)
+    }
+
+    fn tick(mut this: PyRefMut<'_, Self>, date: String) -> PyResult<()> {
+        let Self { context, ready, incomplete, .. } = &mut *this;
+        context.date = date;
+        ready.extend(take(incomplete));
+        schedule(this)
+    }
+
+    fn set_latency_bounds(&mut self, bounds_ns: Vec<i64>) {
+        self.context.counts.bounds_ns = bounds_ns;
+    }
+
+    fn take_counts(&mut self) -> BTreeMap<(u16, usize), (u64, i64)> {
+        take(&mut self.context.counts.totals)
+    }
+
+    fn shut_down(mut this: PyRefMut<'_, Self>) -> PyResult<()> {
+        let Self { context, ready, peers, .. } = &mut *this;
+        context.is_stopping = true;
+        ready.extend(peers.keys());
+        schedule(this)
+    }
+
+    fn close(&mut self) {
+        (self.hooks, self.link_connection, self.peers, self.sessions) = Default::default();
+    }
+
+    fn add_session(&mut self, slot: Slot, tracker: Py<OrderTracker>) {
+        self.sessions.by_slot.insert(slot, Session { tracker, is_watched: false, epoch: 0 });
+    }
+
+    fn remove_session(&mut self, slot: Slot) {
+        self.sessions.remove(slot);
+    }
+
+    fn watch(&mut self, slot: Slot) {
+        self.sessions.by_slot.entry(slot).and_modify(|session| session.is_watched = true);
+    }
+
+    fn grant(&mut self, route: Route, throttles: [Py<Throttle>; 2]) {
+        let (api_key, slot) = route;
+        if self.sessions.by_slot.contains_key(&slot) {
+            self.sessions.grants.insert(api_key, Grant { slot, throttles });
+        }
+    }
+
+    fn revoke_grants(&mut self) {
+        self.sessions.grants.clear();
+    }
+
+    fn send_batch(&self, slot: Slot, tracker: &OrderTracker, batch: BatchId) -> PyResult<(usize, usize)> {
+        let send = self.link.lock().and_then(|mut link| {
+            if !link.is_writable(slot, self.link.now_ns())? {
+                return Err(disconnected_error());
+            }
+            let counts = sessions::push(&mut link, slot, tracker, batch, steady_ns());
+            link.flush();
+            Ok(counts)
+        });
+        send.map_err(raise)
+    }
+
+    fn deliver(mut this: PyRefMut<'_, Self>, tracker: &OrderTracker) -> PyResult<()> {
+        this.context.now_ns = steady_ns();
+        this.sessions.completed.append(&mut tracker.batches().completed);
+        this.complete_batches(0);
+        schedule(this)
+    }
+
+    fn new_client_id(&mut self) -> ClientId {
+        self.last_id += 1;
+        self.last_id
+    }
+
+    fn add_client(&mut self, client: ClientId, protocol: Py<PyAny>, write: Py<PyAny>, is_closing: Py<PyAny>) {
+        let peer = Peer { client: Client::new(steady_ns()), protocol, write, is_closing, is_released: false };
+        self.peers.insert(client, peer);
+    }
+
+    fn receive(this: PyRefMut<'_, Self>, client: ClientId, data: Cow<'_, [u8]>) -> PyResult<()> {
+        update(this, client, |client, _| client.stream.receive(&data))
+    }
+
+    fn pause_writing(this: PyRefMut<'_, Self>, client: ClientId, is_paused: bool) -> PyResult<()> {
+        update(this, client, |client, _| client.stream.is_write_paused = is_paused)
+    }
+
+    fn disconnect(mut this: PyRefMut<'_, Self>, client: ClientId, is_released: bool) -> PyResult<()> {
+        this.peers.entry(client).and_modify(|peer| peer.is_released = is_released);
+        update(this, client, |client, _| client.stream.is_closed = true)
+    }
+
+    fn detach(&mut self, client: ClientId) -> Vec<u8> {
+        let input = |Peer { client, .. }| [client.http.head().bytes(), client.stream.input()].concat();
+        self.peers.remove(&client).map(input).unwrap_or_default()
+    }
+
+    fn silent_s(&self, client: ClientId) -> f64 {
+        self.peers.get(&client).map_or(0, |peer| peer.client.http.silent_ns(steady_ns())) as f64 / 1e9
+    }
+
+    fn request_body(this: PyRefMut<'_, Self>, client: ClientId) -> PyResult<()> {
+        update(this, client, |client, _| client.http.request_body(&mut client.stream))
+    }
+
+    fn respond(
+        mut this: PyRefMut<'_, Self>,
+        client: ClientId,
+        status: u16,
+        headers: Vec<(Vec<u8>, Vec<u8>)>,
+        body: &[u8],
+    ) -> PyResult<()> {
+        this.context.now_ns = steady_ns();
+        let headers = Vec::from_iter(headers.iter().map(|(name, value)| (&name[..], &value[..])));
+        update(this, client, |client, context| client.http.respond(status, &headers, body, &mut client.stream, context))
+    }
+
+    fn upgrade(this: PyRefMut<'_, Self>, client: ClientId) -> PyResult<()> {
+        update(this, client, Client::upgrade)
+    }
+
+    fn set_receiving(this: PyRefMut<'_, Self>, client: ClientId, is_receiving: bool) -> PyResult<()> {
+        update_socket(this, client, |socket, _| socket.is_receiving = is_receiving)
+    }
+
+    fn set_route(this: PyRefMut<'_, Self>, client: ClientId, route: Route) -> PyResult<()> {
+        update_socket(this, client, |socket, _| socket.route = Some(route))
+    }
+
+    fn expect(this: PyRefMut<'_, Self>, client: ClientId, batch: BatchId) -> PyResult<()> {
+        update_socket(this, client, |socket, _| socket.expect(batch))
+    }
+
+    fn send_text(this: PyRefMut<'_, Self>, client: ClientId, text: &str) -> PyResult<()> {
+        update_socket(this, client, |socket, stream| socket.send(text.as_bytes(), stream))
+    }
+
+    fn send_close(this: PyRefMut<'_, Self>, client: ClientId, code: u16, reason: &str) -> PyResult<()> {
+        update_socket(this, client, |socket, stream| socket.close(code, reason, stream))
+    }
+
+    fn ping(this: PyRefMut<'_, Self>, client: ClientId) -> PyResult<()> {
+        update_socket(this, client, |socket, _| socket.is_ping_due = true)
+    }
+}

@@ -1,0 +1,96 @@
+from collections.abc import Callable
+from typing import Any, Self, TypeAlias, final
+
+from seriatim._core.client import Link
+from seriatim._core.http_orders import OrderCodec, OrderTracker
+
+__all__ = ["Dispatcher", "Throttle"]
+
+_Route: TypeAlias = tuple[bytes, int]
+"""The SHA-256 hash of an API key, and the slot of its session."""
+
+@final
+class Throttle:
+    """A token bucket whose burst size equals its rate per second; 0 for no limit."""
+
+    def __new__(cls, per_second: int) -> Self: ...
+    def take(self, count: int = 1) -> float:
+        """Take `count` tokens and return 0, or take none and return the seconds to wait."""
+
+@final
+class Dispatcher:
+    """Serves the connections of the main port, in one event loop. Only `run` and `on_link_readable` write or call back;
+    the other methods schedule `run`.
+
+    `poll` must poll the sessions in the given slots, and then the link. `on_results` follows events that concern
+    Python, with a slot and what `OrderTracker.apply_events` would have returned.
+    """
+
+    link_connection: int | None
+    """The link's connection that the dispatcher may use. While it is None, all requests go to the application."""
+
+    def __new__(
+        cls,
+        link: Link,
+        codec: OrderCodec,
+        call_soon: Callable[[Callable[[], None]], object],
+        poll: Callable[[list[int]], None],
+        on_results: Callable[[int, Any], None],
+    ) -> Self: ...
+    def run(self) -> None: ...
+    def on_link_readable(self) -> None: ...
+    def tick(self, date: str) -> None:
+        """Renew the header Date, and pass stalled orders to the application."""
+
+    def set_latency_bounds(self, bounds_ns: list[int]) -> None: ...
+    def take_counts(self) -> dict[tuple[int, int], tuple[int, int]]:
+        """By status and latency bucket: the number of native responses, and the sum of their nanoseconds."""
+
+    def shut_down(self) -> None:
+        """Close each connection once it has no request in progress."""
+
+    def close(self) -> None: ...
+    def add_session(self, slot: int, tracker: OrderTracker) -> None: ...
+    def remove_session(self, slot: int) -> None: ...
+    def watch(self, slot: int) -> None:
+        """Call `on_results` after the session's next events."""
+
+    def grant(self, route: _Route, throttles: tuple[Throttle, Throttle]) -> None:
+        """Let a key's orders bypass the application, within its limits of requests and of orders."""
+
+    def revoke_grants(self) -> None: ...
+    def send_batch(self, slot: int, tracker: OrderTracker, batch: int) -> tuple[int, int]:
+        """Return the number of commands sent, and the number left. Raises SeriatimError."""
+
+    def deliver(self, tracker: OrderTracker) -> None:
+        """Respond to the tracker's complete batches."""
+
+    def new_client_id(self) -> int: ...
+    def add_client(
+        self, client: int, protocol: object, write: Callable[[bytes], None], is_closing: Callable[[], bool]
+    ) -> None: ...
+    def receive(self, client: int, data: bytes) -> None: ...
+    def pause_writing(self, client: int, is_paused: bool) -> None: ...
+    def disconnect(self, client: int, is_released: bool) -> None:
+        """Record the end of a connection. Until it is released, a WebSocket's remaining messages are processed."""
+
+    def detach(self, client: int) -> bytes:
+        """Forget a client, and return its input from the start of the current request."""
+
+    def silent_s(self, client: int) -> float: ...
+    def request_body(self, client: int) -> None: ...
+    def respond(self, client: int, status: int, headers: list[tuple[bytes, bytes]], body: bytes) -> None: ...
+    def upgrade(self, client: int) -> None: ...
+    def set_receiving(self, client: int, is_receiving: bool) -> None:
+        """Start or stop processing a WebSocket's messages. It stops by itself at one that needs the application."""
+
+    def set_route(self, client: int, route: _Route) -> None:
+        """Treat a WebSocket's messages as order entry requests."""
+
+    def expect(self, client: int, batch: int) -> None:
+        """Give a batch the next position among a WebSocket's responses."""
+
+    def send_text(self, client: int, text: str) -> None: ...
+    def send_close(self, client: int, code: int, reason: str) -> None: ...
+    def ping(self, client: int) -> None:
+        """Send a ping, or close the WebSocket if the last one has no pong."""
