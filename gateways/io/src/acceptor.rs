@@ -15,9 +15,10 @@ use std::time::Duration;
 pub type ClientId = u32;
 
 const SOCKETS_PER_POLL: usize = 1_024;
-/// Tokens below this belong to the listeners and the waker.
+/// Tokens below this belong to the listeners, the waker and the watched descriptor.
 const FIRST_CLIENT: ClientId = 1_024;
 const WAKER: Token = Token(FIRST_CLIENT as usize - 1);
+const WATCHED: Token = Token(WAKER.0 - 1);
 /// Interval of `accept` while the process is out of file descriptors.
 const ACCEPT_RETRY: Duration = Duration::from_millis(50);
 
@@ -57,7 +58,7 @@ impl Acceptor {
     ) -> Result<Self, Error> {
         let poll = Poll::new().map_err(|error| listen_error(&error))?;
         let mut listeners: Vec<_> = listeners.into_iter().map(TcpListener::from_std).collect();
-        for (listener, token) in listeners.iter_mut().zip(0..WAKER.0) {
+        for (listener, token) in listeners.iter_mut().zip(0..WATCHED.0) {
             poll.registry()
                 .register(listener, Token(token), Interest::READABLE)
                 .map_err(|error| listen_error(&error))?;
@@ -78,7 +79,7 @@ impl Acceptor {
 
     /// Makes [`Acceptor::poll`] return while `descriptor` is readable.
     pub fn watch(&self, descriptor: RawFd) -> Result<(), Error> {
-        let mut event = libc::epoll_event { events: libc::EPOLLIN as u32, u64: WAKER.0 as u64 };
+        let mut event = libc::epoll_event { events: libc::EPOLLIN as u32, u64: WATCHED.0 as u64 };
         // SAFETY: `event` outlives the call, and the kernel validates the descriptors.
         match unsafe { libc::epoll_ctl(self.poll.as_raw_fd(), libc::EPOLL_CTL_ADD, descriptor, &raw mut event) } {
             0 => Ok(()),
@@ -87,13 +88,13 @@ impl Acceptor {
     }
 
     /// Waits for an event for up to `timeout_ns`, rounded up to milliseconds. Appends ready connections to `ready` and
-    /// new ones to `accepted`.
+    /// new ones to `accepted`. Returns true if the [watched](Acceptor::watch) descriptor is readable.
     pub fn poll(
         &mut self,
         timeout_ns: i64,
         ready: &mut Vec<ClientId>,
         accepted: &mut Vec<AcceptedConnection>,
-    ) -> Result<(), Error> {
+    ) -> Result<bool, Error> {
         let timeout = Duration::from_nanos(timeout_ns.max(0) as u64);
         let timeout = if self.is_out_of_descriptors { timeout.min(ACCEPT_RETRY) } else { timeout };
         match self.poll.poll(&mut self.events, Some(timeout)) {
@@ -101,9 +102,11 @@ impl Acceptor {
             _ => {}
         }
         let mut has_new_connections = std::mem::take(&mut self.is_out_of_descriptors);
+        let mut is_watched_readable = false;
         for token in self.events.iter().map(|event| event.token()) {
             match token {
                 WAKER => {}
+                WATCHED => is_watched_readable = true,
                 Token(index) if index < self.listeners.len() => has_new_connections = true,
                 Token(id) => ready.push(id as ClientId),
             }
@@ -111,7 +114,7 @@ impl Acceptor {
         if has_new_connections {
             (0..self.listeners.len()).for_each(|index| self.accept_all(index, accepted));
         }
-        Ok(())
+        Ok(is_watched_readable)
     }
 
     fn accept_all(&mut self, index: usize, accepted: &mut Vec<AcceptedConnection>) {

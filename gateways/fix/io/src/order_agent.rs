@@ -62,30 +62,38 @@ impl OrderAgent {
         self.entry.environment().acceptor.watch(descriptor)?;
         let (mut ready, mut accepted, mut timeout_ns) = (Vec::new(), Vec::new(), 0);
         loop {
-            self.entry.environment().acceptor.poll(timeout_ns, &mut ready, &mut accepted)?;
+            let is_woken = self.entry.environment().acceptor.poll(timeout_ns, &mut ready, &mut accepted)?;
             let now_ns = self.entry.environment().now_ns();
             ready.drain(..).for_each(|id| self.entry.on_ready(id));
             while let Some(AcceptedConnection { id, connection, address }) = accepted.pop() {
                 self.entry.accept(id, connection, address, now_ns);
             }
-            if !self.entry.do_work(self.inbox.try_iter(), now_ns) {
-                return Ok(());
+            // A client that has sent something gets another turn. After a wait, that needs no new poll of the sockets.
+            for _ in 0..if timeout_ns > 0 { 2 } else { 1 } {
+                if !self.entry.do_work(self.inbox.try_iter(), now_ns) {
+                    return Ok(());
+                }
+                if !self.entry.has_work() {
+                    break;
+                }
             }
             if self.entry.tick(now_ns) {
                 self.entry.environment().clock.follow_wall();
                 self.latencies.publish(&self.entry.shared.stages);
             }
-            timeout_ns = self.prepare_to_wait();
+            timeout_ns = self.prepare_to_wait(is_woken);
         }
     }
 
     /// Asks the venue for a wake-up unless there is work, and returns how long the loop may wait.
-    fn prepare_to_wait(&mut self) -> i64 {
+    fn prepare_to_wait(&mut self, is_woken: bool) -> i64 {
         if self.entry.has_work() {
             return 0;
         }
         let transport = &mut self.entry.venue().link.transport;
-        transport.clear();
+        if is_woken {
+            transport.clear();
+        }
         transport.announce();
         let now_ns = self.entry.environment().now_ns();
         if !self.entry.before_park(now_ns) {
