@@ -5,11 +5,13 @@
 //! copied and no huge page is split. Smaller ones use the system allocator.
 
 use libc::{
-    MADV_HUGEPAGE, MAP_ANONYMOUS, MAP_FAILED, MAP_PRIVATE, MREMAP_FIXED, MREMAP_MAYMOVE, PROT_READ, PROT_WRITE,
+    MADV_HUGEPAGE, MADV_NOHUGEPAGE, MAP_ANONYMOUS, MAP_FAILED, MAP_PRIVATE, MREMAP_FIXED, MREMAP_MAYMOVE, PROT_READ,
+    PROT_WRITE,
 };
 use libc::{madvise, mmap, mremap, munmap};
 use std::alloc::{GlobalAlloc, Layout, System};
-use std::ffi::c_void;
+use std::cell::Cell;
+use std::ffi::{c_int, c_void};
 use std::ptr;
 
 /// Size of a transparent huge page.
@@ -19,6 +21,16 @@ const HUGE_PAGE: usize = 2 << 20;
 static ALLOCATOR: HugePages = HugePages;
 
 struct HugePages;
+
+thread_local! {
+    static ADVICE: Cell<c_int> = const { Cell::new(MADV_HUGEPAGE) };
+}
+
+/// Gives this thread's later allocations small pages. The first touch of a huge page takes up to 4 ms on a virtual
+/// machine, which is too long for an order path whose tables cannot be preallocated.
+pub fn disable_for_this_thread() {
+    ADVICE.set(MADV_NOHUGEPAGE);
+}
 
 fn is_large(bytes: usize) -> bool {
     bytes >= HUGE_PAGE
@@ -46,7 +58,7 @@ fn map(bytes: usize) -> *mut u8 {
             munmap(mapping, before);
         }
         munmap(start.wrapping_byte_add(bytes), HUGE_PAGE - before);
-        madvise(start, bytes, MADV_HUGEPAGE); // fails harmlessly on a kernel without huge pages
+        madvise(start, bytes, ADVICE.get()); // fails harmlessly on a kernel without huge pages
         start.cast()
     }
 }

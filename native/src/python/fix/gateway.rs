@@ -189,6 +189,7 @@ impl Gateway {
     }
 
     fn run_orders(&self, py: Python) -> PyResult<()> {
+        crate::huge_pages::disable_for_this_thread();
         detached(py, || start(&self.start_orders)?.run())
     }
 
