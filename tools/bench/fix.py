@@ -15,10 +15,12 @@ from typing import Any
 import click
 import numpy as np
 
-from seriatim._core.fix import load_orders
+from seriatim._core.fix import load_orders, time_tcp_echo
 from seriatim.client import Client
+from seriatim.metrics.counters import counts
+from seriatim.schemas import Side
 from seriatim.tools.bench import fix_crowd
-from seriatim.tools.bench.load import NEIGHBOURS_INSTRUMENT, LoadResult, terms, trading, wait_prepared
+from seriatim.tools.bench.load import BATCH, NEIGHBOURS_INSTRUMENT, CyclicFlow, LoadResult, orders, terms, wait_prepared
 from seriatim.tools.bench.load import load as load_bus
 from seriatim.tools.bench.machine import machine
 from seriatim.tools.bench.options import WINDOW_MAX, benchmark
@@ -33,7 +35,8 @@ from seriatim.venue.supervisor.services import SMALL_LOG
 from seriatim.venue.supervisor.venue import Stage, SupervisedVenue
 
 LATENCIES = 1 << 20
-PAIRS = 5
+ROUNDS = 5
+STALL_NS = 100_000_000
 QUICKFIX = "quickfix-tls==1.16.0.1rc1"
 ACCEPTOR = Path(__file__).parent / "peers" / "quickfix_acceptor.py"
 
@@ -49,8 +52,10 @@ def measure(window: int, seconds: float, with_peer: bool, with_crowd: bool, fold
             load(gateway.port, 1, 0.2)
             recorder.kill()
             wait_prepared(venue.journal)
-            own = _results(gateway.port, window, seconds)
-            own |= _gateway_overhead(node, gateway.port, seconds / 2)
+            stalls_before = commits_over(STALL_NS, node)
+            overhead = _gateway_overhead(node, gateway.port, seconds)  # first: the full load leaves work for the disk
+            own = _results(gateway.port, window, seconds) | overhead
+            own["disk_stalls"] = commits_over(STALL_NS, node) - stalls_before
             crowd = fix_crowd.measure(gateway.port, seconds / 2, load) if with_crowd else {}
         advance_to(2)
         result = {
@@ -73,18 +78,39 @@ def _results(port: int, window: int, seconds: float) -> dict[str, Any]:
     }
 
 
-def _gateway_overhead(venue: SupervisedNode, port: int, seconds: float) -> dict[str, Any]:
-    """Aeron round trips, and the median latency that the gateway adds. Runs alternate because disk latency drifts.
+def _gateway_overhead(node: SupervisedNode, port: int, seconds: float) -> dict[str, Any]:
+    """The baselines' round trips, and the median latency that the gateway adds. Runs alternate because disk latency
+    drifts.
 
-    The Aeron client spins, so the added latency includes the wake-up of the FIX client.
+    The FIX client is compared with an Aeron client that also parks, and sends the same orders to the same node.
     """
-    bus_ns, added_ns, flow = [], [], trading(NEIGHBOURS_INSTRUMENT)
-    venue.administer(terms(NEIGHBOURS_INSTRUMENT))
-    with Client(venue.client_config()) as client:
-        for _ in range(PAIRS):
-            bus_ns.append(load_bus(client, 1, seconds / PAIRS / 2, flow).latencies_ns.copy())
-            added_ns.append(np.median(load(port, 1, seconds / PAIRS / 2).latencies_ns) - np.median(bus_ns[-1]))
-    return {"bus_rtt_us": percentiles_us(np.concatenate(bus_ns)), "gateway_adds_us": round(np.median(added_ns) / 1e3)}
+    node.administer(terms(NEIGHBOURS_INSTRUMENT))
+    bids, turn_s = orders(BATCH, NEIGHBOURS_INSTRUMENT), seconds / ROUNDS / 4
+    bids["side"], bids["price"], bids["quantity"] = Side.BUY, 1, 1
+    flow, bus_ns, spinning_ns, echo_ns, added_ns = CyclicFlow(bids, BATCH), [], [], [], []
+    with Client(node.client_config()) as client:
+        for _ in range(ROUNDS):
+            echo_ns += time_tcp_echo(round(turn_s * 1e9))
+            spinning_ns.append(load_bus(client, 1, turn_s, flow, is_hot=True).latencies_ns.copy())
+            bus_ns.append(load_bus(client, 1, turn_s, flow, is_hot=False).latencies_ns.copy())
+            added_ns.append(np.median(load(port, 1, turn_s).latencies_ns) - np.median(bus_ns[-1]))
+    return {
+        "bus_rtt_us": percentiles_us(np.concatenate(bus_ns)),
+        "spinning_bus_rtt_us": percentiles_us(np.concatenate(spinning_ns)),
+        "tcp_echo_us": percentiles_us(echo_ns),
+        "gateway_adds_us": round(np.median(added_ns) / 1e3),
+    }
+
+
+def commits_over(limit_ns: int, node: SupervisedNode) -> int:
+    """Count the node's commits that took longer than `limit_ns`, which is a bound of its latency histogram."""
+    return sum(
+        count.value
+        for count in counts(node.aeron_dir)
+        if count.labels.get("stage") == "commit"
+        and count.labels["le"] != "sum"
+        and float(count.labels["le"]) > limit_ns
+    )
 
 
 def load(port: int, window: int, seconds: float) -> LoadResult:
@@ -131,6 +157,8 @@ def quickfix_acceptor() -> Iterator[int]:
 @benchmark("orders over FIX")
 def command(*, seconds: float, window: int, with_crowd: bool, with_peer: bool, folder: Path) -> dict[str, Any]:
     """Measure orders and execution reports through the FIX gateway, a node and its journal.
+
+    The baselines are an Aeron client with the same orders and node, and a bare echo over loopback TCP.
 
     --peer installs QuickFIX from PyPI into a temporary directory and runs the same client against a minimal acceptor
     that accepts every order.

@@ -1,5 +1,6 @@
 """Order flows for the benchmarks, and the native load generator that sends them."""
 
+import subprocess
 import time
 from dataclasses import dataclass
 from pathlib import Path
@@ -144,7 +145,10 @@ def prepare_flow(client: Client, resting: int) -> CyclicFlow:
 
 
 def wait_prepared(journal: Path) -> None:
-    """Wait until the node has preallocated its segments, so that startup work is not measured."""
+    """Wait until the node has preallocated its segments, so that startup work is not measured. Then flush its file
+    system, because the write-back of other files can delay a commit by up to several hundred milliseconds.
+    """
     deadline_s = time.monotonic() + PREPARED_WITHIN_S
     while len(scan(journal).spares) < SPARES and time.monotonic() < deadline_s:
         time.sleep(0.05)
+    subprocess.run(["sync", "--file-system", journal], check=True)

@@ -7,7 +7,7 @@ from typing_extensions import Buffer, disjoint_base
 from seriatim._core.marketdata import Books
 from seriatim._core.waiter import Waiter
 
-__all__ = ["Gateway", "Request", "load_orders"]
+__all__ = ["Gateway", "Request", "load_orders", "time_tcp_echo"]
 
 @final
 class Gateway:
@@ -182,3 +182,6 @@ def load_orders(
 
     Returns the numbers of reports and of fills, the nanoseconds elapsed, and the number of latencies.
     """
+
+def time_tcp_echo(duration_ns: int) -> list[int]:
+    """Time a bare echo over loopback TCP, and return each round trip in nanoseconds."""

@@ -22,8 +22,8 @@ const BATCH: u64 = 256;
 const READ_BYTES: usize = 256 * 1024;
 /// HandlInst (21), which FIX 4.2 requires.
 const HANDL_INST: Tag = 21;
-const SPINS: u32 = 50;
-const PARK: Duration = Duration::from_millis(1);
+/// Bounds the wait for space in the socket's buffer. A report ends a park at once.
+const PARK: Duration = Duration::from_millis(10);
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// `ExecType` (150) New.
 const ACCEPTED: &[u8] = b"\x01150=0\x01";
@@ -78,22 +78,21 @@ pub fn run(socket: TcpStream, load: &FixLoad, latencies_ns: &mut [u32]) -> Resul
     };
     client.log_on(latencies_ns)?;
     let start = Instant::now();
-    let (mut now, mut idle_cycles) = (start, 0_u32);
+    let mut now = start;
     while now < start + load.duration {
         let has_space = client.writer.bytes().len() < READ_BYTES;
         let orders = (load.window - client.sent_at.len() as u64).min(if has_space { BATCH } else { 0 });
         (0..orders).for_each(|_| client.order(now));
-        let has_work = client.poll_socket(latencies_ns)? || orders > 0;
-        idle_cycles = if has_work { 0 } else { idle_cycles + 1 };
-        if idle_cycles > SPINS {
+        if !client.poll_socket(latencies_ns)? && orders < BATCH {
             wait_readable(client.socket.as_raw_fd(), PARK); // the acceptor may be waiting for this core
         }
         now = Instant::now();
     }
     let deadline = now + TIMEOUT;
     while !client.sent_at.is_empty() && now < deadline {
-        client.poll_socket(latencies_ns)?;
-        std::thread::yield_now();
+        if !client.poll_socket(latencies_ns)? {
+            wait_readable(client.socket.as_raw_fd(), PARK);
+        }
         now = Instant::now();
     }
     client.result.elapsed_ns = start.elapsed().as_nanos() as u64;

@@ -1,9 +1,10 @@
 //! Load generators for the benchmarks: one Aeron [`session`], many sessions on a [`link`], the same [`paced`] at a
-//! fixed rate, a [`fix_client`], and [`websocket`] subscribers.
+//! fixed rate, a [`fix_client`], a [`tcp_echo`], and [`websocket`] subscribers.
 
 pub mod fix_client;
 pub mod link;
 pub mod messages;
 pub mod paced;
 pub mod session;
+pub mod tcp_echo;
 pub mod websocket;

@@ -26,3 +26,8 @@ pub(super) fn load_orders(
     let result = detached(py, || run(socket, &load, latencies_ns))?;
     Ok((result.commands, result.fills, result.elapsed_ns, result.latencies))
 }
+
+#[pyfunction]
+pub(super) fn time_tcp_echo(py: Python, duration_ns: u64) -> PyResult<Vec<u64>> {
+    Ok(py.detach(|| load::tcp_echo::run(Duration::from_nanos(duration_ns)))?)
+}

@@ -12,7 +12,7 @@ pub mod fix {
     #[pymodule_export]
     use super::gateway::Gateway;
     #[pymodule_export]
-    use super::load::load_orders;
+    use super::load::{load_orders, time_tcp_echo};
     #[pymodule_export]
     use super::request::Request;
 }
