@@ -10,6 +10,7 @@ use sequencer::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader};
 use sequencer::node::addresses::ADDRESSES_ID;
 use sequencer::node::ingress::PROTOCOL_VERSION;
 use sequencer::node::leadership::Leadership;
+use sequencer::short_frames::CONNECT_TRAILER;
 
 const RECORDER_PROTOCOL_VERSION: u16 = 3;
 
@@ -41,6 +42,8 @@ pub struct Handshake {
     /// The correlation id of the last `Connect`; 0 before the first.
     pub correlation_id: u64,
     pub nonce: Option<Nonce>,
+    /// The schema version of the last challenge.
+    pub schema_version: u16,
     /// Time at which the connection was opened.
     pub opened_ns: i64,
     /// Time since the last message.
@@ -70,6 +73,7 @@ impl<C: Connection> Peer<C> {
             endpoint,
             correlation_id: 0,
             nonce: None,
+            schema_version: 0,
             opened_ns: now_ns,
             silent_ns: 0,
             member: 0,
@@ -149,7 +153,10 @@ impl<C: Connection> Peer<C> {
         let handshake = &mut self.handshake;
         handshake.repeated_ns = now_ns;
         let version = if handshake.is_to_recorder() { RECORDER_PROTOCOL_VERSION } else { PROTOCOL_VERSION };
-        let connect = requests::connect(handshake.correlation_id, version, self.connection.response_stream());
+        let mut connect = requests::connect(handshake.correlation_id, version, self.connection.response_stream());
+        if !handshake.is_to_recorder() {
+            connect.extend(CONNECT_TRAILER);
+        }
         self.connection.push_message(&connect);
     }
 }
@@ -168,7 +175,8 @@ impl Handshake {
         match fields.correlation_id() {
             0 => false, // a leader has stepped down
             id if id == self.correlation_id => {
-                self.addresses.on_challenge(MessageHeader::read(frame).map_or(0, |header| header.version));
+                self.schema_version = MessageHeader::read(frame).map_or(0, |header| header.version);
+                self.addresses.on_challenge(self.schema_version);
                 self.nonce.replace(fields.nonce()).is_none()
             }
             _ => true, // the response to an earlier `Connect`

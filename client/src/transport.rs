@@ -65,6 +65,8 @@ pub trait Connection: FrameOutput {
     fn status(&mut self) -> Status;
     /// Returns the channel and the stream id on which the server is to respond.
     fn response_stream(&self) -> (&str, i32);
+    /// Sets whether the server reads short commands. A connection need not send any.
+    fn allow_short_frames(&mut self, _is_allowed: bool) {}
     /// Makes the next frame start a new message.
     fn end_message(&mut self);
     /// Sends the pushed frames, as far as back pressure allows.

@@ -22,6 +22,8 @@ RESPONSE_BUFFER_BYTES = 2 << 20
 """Buffer size for the responses of one poll. A recorder's largest message is 1 MiB."""
 SCHEMA_VERSION_BYTES = slice(6, 8)
 """The version in an SBE header. That of the client's Connect decides which reasons the node sends."""
+SHORT_EVENTS_TRAILER = b"shortevt"
+"""The only trailer of a Connect that is passed on: another might request frames that this gateway cannot read."""
 
 Authentication = Logon | Request
 """The messages that name a user and authenticate it to the venue."""
@@ -141,6 +143,8 @@ class VenueConnection:
             self._streams.correlation_id = connect.correlation_id
             rewritten = bytearray(self._streams.connect(connect.protocol_version))
             rewritten[SCHEMA_VERSION_BYTES] = message[SCHEMA_VERSION_BYTES]
+            if message.startswith(SHORT_EVENTS_TRAILER, connect.encoded_length):
+                rewritten += SHORT_EVENTS_TRAILER
             message = bytes(rewritten)
         is_sent = self._streams.offer(message)
         self._counts["messages in"] += is_sent

@@ -7,6 +7,9 @@ from collections.abc import Iterator
 from seriatim.schemas import Challenge, Disconnect, Event, RefusalReason, Refused, SessionClosed, SessionOpened, decode
 
 FRAME_ALIGNMENT = 8
+SHORT_FRAME_MARKER = 0x8000
+"""The bit that marks a short event, in the place of a template id."""
+HEADER_BYTES = 8
 LOGON_FRAMES = Challenge, Refused, SessionOpened, SessionClosed
 PRESENCE_ID = 2**64 - 3
 """Correlation id of a presence logon, which gets no response."""
@@ -25,15 +28,18 @@ def template_of(message: bytes | memoryview, offset: int = 0) -> int:
 
 
 def frame_offsets(response: bytes) -> Iterator[int]:
-    """Yield the offset of each frame of a node's response, and of each event's body."""
+    """Yield the offset of each full frame of a node's response, and of each such event's body."""
     offset = 0
     while offset < len(response):
-        yield offset
-        frame = decode(response, offset)
-        offset += frame.encoded_length
-        if isinstance(frame, Event):
+        if template_of(response, offset) & SHORT_FRAME_MARKER:
+            offset += HEADER_BYTES + int.from_bytes(response[offset : offset + 2], "little")
+        else:
             yield offset
-            offset += frame.body_length
+            frame = decode(response, offset)
+            offset += frame.encoded_length
+            if isinstance(frame, Event):
+                yield offset
+                offset += frame.body_length
         offset += -offset % FRAME_ALIGNMENT
 
 

@@ -12,6 +12,7 @@ pub mod session;
 pub use error::SessionError;
 pub use session::{ClientSession, EGRESS_FRAME_BYTES_MIN, RESEND_DELAY_NS, RESPONSE_TIMEOUT_NS, TIMEOUT_RETRIES_MAX};
 
+use crate::log::frame::{COMMAND_HEADER_BYTES, CommandFields, aligned, write_command};
 use crate::session::gateway_numbers::GatewayNumbers;
 
 /// Lowest correlation id of a `Connect` or a logon. It is far above any command number, because `Refused` carries both
@@ -22,6 +23,11 @@ pub const CORRELATION_ID_MIN: u64 = 1 << 62;
 pub trait FrameOutput {
     /// Appends a frame of at most `bytes_max`. `write` writes the frame and returns its length.
     fn push(&mut self, bytes_max: usize, write: impl FnOnce(&mut [u8]) -> usize);
+
+    /// Appends a command, which may become a short frame.
+    fn push_command(&mut self, fields: &CommandFields, body: &[u8]) {
+        self.push(aligned(COMMAND_HEADER_BYTES + body.len()), |frame| write_command(frame, fields, body));
+    }
 }
 
 /// Parameters of a successful logon.

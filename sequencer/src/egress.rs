@@ -1,6 +1,6 @@
 //! Routes the events of executed frames to the sessions that they concern.
 
-pub(crate) mod envelope;
+pub mod envelope;
 pub mod long_frame;
 pub mod outbox;
 pub mod recent;
@@ -37,6 +37,16 @@ pub trait Outboxes {
     /// Queues a frame of at most `bytes_max` for a connection. `write` writes the frame and returns its length. Returns
     /// false if the connection is unreachable.
     fn push(&mut self, connection: ConnectionId, bytes_max: usize, write: impl FnOnce(&mut [u8]) -> usize) -> bool;
+    /// Like [`Outboxes::push`], for an engine event, which may become a short frame. `write` writes its body.
+    fn push_engine_event(
+        &mut self,
+        connection: ConnectionId,
+        envelope: &Envelope,
+        durability: Durability,
+        write: impl FnOnce(&mut [u8]) -> usize,
+    ) -> bool {
+        self.push(connection, EVENT_BYTES_MAX, |frame| envelope.write(durability, frame, write))
+    }
     /// Queues one event of a long frame, to be encoded once the connection has read all earlier frames. Returns false
     /// if the connection is unreachable.
     fn push_event(&mut self, connection: ConnectionId, frame: &Rc<LongFrame>, event: PendingEvent) -> bool;
@@ -198,7 +208,8 @@ impl<O: Outboxes> Egress<O> {
     #[inline]
     fn send_fast_path(&mut self, envelope: Envelope, events: &[Event]) {
         for (index, event) in events.iter().enumerate() {
-            let envelope = Envelope { index: index as u32, last: index + 1 == events.len(), ..envelope };
+            let envelope =
+                Envelope { index: index as u32, last: index + 1 == events.len(), repeated: false, ..envelope };
             // The most frequent kinds get specialised code, which does not dispatch on the kind again.
             match *event {
                 Event::Accepted(accepted) if accepted.session == envelope.session => {
@@ -219,11 +230,19 @@ impl<O: Outboxes> Egress<O> {
     /// Sends an event to the command's sender, for which the frame's envelope needs no change.
     #[inline(always)]
     fn send_to_sender(&mut self, envelope: Envelope, event: &Event) {
-        self.send(
-            envelope,
+        self.send_engine_event(envelope, event, Recipient::Owner);
+    }
+
+    #[inline(always)]
+    fn send_engine_event(&mut self, envelope: Envelope, event: &Event, recipient: Recipient) {
+        let delivered = self.connections.push_engine_event(
+            self.routes.get(envelope.session),
+            &envelope,
+            self.durability,
             #[inline(always)]
-            |body| engine::encode(event, Recipient::Owner, body),
+            |body| engine::encode(event, recipient, body),
         );
+        self.count_delivery(delivered);
     }
 
     #[inline(never)]
@@ -281,11 +300,7 @@ impl<O: Outboxes> Egress<O> {
         if envelope.session == 0 {
             return; // an event without a session is visible only to followers of the log
         }
-        self.send(
-            envelope,
-            #[inline(always)]
-            |body| engine::encode(event, recipient, body),
-        );
+        self.send_engine_event(envelope, event, recipient);
         if let Some(copies) = copies {
             self.send_copies(envelope, event, recipient, copies);
         }
@@ -302,13 +317,12 @@ impl<O: Outboxes> Egress<O> {
         }
     }
 
-    #[inline(always)]
+    /// Sends a session-level event.
     fn send(&mut self, envelope: Envelope, write: impl FnOnce(&mut [u8]) -> usize) {
         let connection = self.routes.get(envelope.session);
         self.send_to_connection(connection, envelope, write);
     }
 
-    #[inline(always)]
     fn send_to_connection(
         &mut self,
         connection: ConnectionId,
@@ -316,12 +330,8 @@ impl<O: Outboxes> Egress<O> {
         write: impl FnOnce(&mut [u8]) -> usize,
     ) {
         let durability = self.durability;
-        let delivered = self.connections.push(
-            connection,
-            EVENT_BYTES_MAX,
-            #[inline(always)]
-            |frame| envelope.write(durability, frame, write),
-        );
+        let delivered =
+            self.connections.push(connection, EVENT_BYTES_MAX, |frame| envelope.write(durability, frame, write));
         self.count_delivery(delivered);
     }
 

@@ -16,3 +16,4 @@ pub mod quota;
 pub mod replica;
 pub mod sequencer;
 pub mod session;
+pub mod short_frames;

@@ -15,7 +15,7 @@ pub mod streams;
 
 use crate::egress::Egress;
 use crate::ingress::intake::{Attached, ConnectionId, INHERITED};
-use crate::limits::{INGRESS_MESSAGE_BYTES_MAX, RESUME_TIMEOUT_NS};
+use crate::limits::{FRAME_ALIGNMENT, INGRESS_MESSAGE_BYTES_MAX, RESUME_TIMEOUT_NS};
 use crate::log::block::BlockError;
 use crate::log::frame::SequencedFrame;
 use crate::replica::{Applied, Replica};
@@ -121,6 +121,8 @@ pub struct Node<A> {
     held_refusals: HeldRefusals,
     /// Buffer for a private copy of the message being processed.
     message: Vec<u8>,
+    /// Buffer for that message with its short commands expanded.
+    expanded: Vec<u8>,
     lost: Vec<ConnectionId>,
     closed_connections: Vec<ConnectionId>,
 }
@@ -140,6 +142,7 @@ impl<A: ResponseStreams> Node<A> {
             streams: IngressStreams::default(),
             held_refusals: HeldRefusals::default(),
             message: Vec::with_capacity(INGRESS_MESSAGE_BYTES_MAX),
+            expanded: Vec::with_capacity(INGRESS_MESSAGE_BYTES_MAX + FRAME_ALIGNMENT),
             lost: Vec::new(),
             closed_connections: Vec::new(),
         }

@@ -48,9 +48,9 @@ class RawConnection:
             correlation_id=7, response_stream=stream, protocol_version=version, response_channel=channel
         ).encode()
 
-    def connect(self, egress: str = IPC) -> None:
+    def connect(self, egress: str = IPC, trailer: bytes = b"") -> None:
         """Connect and store the challenge nonce."""
-        self.send(self.connect_message(egress))
+        self.send(self.connect_message(egress) + trailer)
         self.nonce = bytes(self.receive(Challenge).nonce)
 
     def logon_message(self, session: int = 0, key: bytes = b"", correlation_id: int = 9) -> bytes:
@@ -69,6 +69,12 @@ class RawConnection:
     def poll(self) -> None:
         """Append received messages to the inbox."""
         self._egress.poll(lambda data, _: self.inbox.extend(messages(data)))
+
+    def poll_bytes(self) -> list[bytes]:
+        """Return the received messages without decoding them."""
+        received: list[bytes] = []
+        self._egress.poll(lambda data, _: received.append(bytes(data)))
+        return received
 
     def receive(self, kind: type[M]) -> M:
         """Wait for the next message of type `kind`, discarding earlier messages."""

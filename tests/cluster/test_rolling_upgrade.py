@@ -1,4 +1,4 @@
-"""A cluster of the previous release is upgraded member by member, while that release's clients trade over UDP."""
+"""A cluster of the previous release is upgraded member by member, while both releases' clients trade over UDP."""
 
 import json
 import os
@@ -164,9 +164,7 @@ def upgrade_in_steps(mixed: MixedCluster, traders: Traders) -> None:
         mixed.venue.check_running()
 
 
-def test_a_rolling_upgrade_under_the_previous_releases_clients_loses_nothing(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-):
+def test_a_rolling_upgrade_under_both_releases_clients_loses_nothing(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.chdir(tmp_path)
     assert run(OLD, "-m", "seriatim", "--version") != run(NEW, "-m", "seriatim", "--version")
     with ExitStack() as stack:
@@ -180,6 +178,7 @@ def test_a_rolling_upgrade_under_the_previous_releases_clients_loses_nothing(
         for sessions in 1, 3:
             flow = {"seed": sessions, "rate": 300, "sessions": sessions, "sends_noise": sessions == 1}
             traders.add(launcher=OLD_LAUNCHER, connection=connection, **flow)
+        traders.add(connection=connection, seed=4, rate=300, sessions=1, sends_noise=False)
         traders.await_responses()
         upgrade_in_steps(mixed, traders)
         records = traders.finish()

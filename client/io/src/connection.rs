@@ -9,6 +9,7 @@ use aeron_tls::settings::Authorities;
 use aeron_tls::tunnel::Tunnel;
 use client::transport::{Connection, Status, Traffic};
 use sequencer::client::FrameOutput;
+use sequencer::log::frame::CommandFields;
 use sequencer::node::responses::FlushState;
 use sequencer_io::outbox::{Outbox, SharedTunnel};
 use std::any::Any;
@@ -310,6 +311,13 @@ impl FrameOutput for AeronConnection {
             outbox.push(bytes_max, write);
         }
     }
+
+    #[inline(always)]
+    fn push_command(&mut self, fields: &CommandFields, body: &[u8]) {
+        if let Some(outbox) = self.outbox() {
+            outbox.push_command(fields, body);
+        }
+    }
 }
 
 impl Connection for AeronConnection {
@@ -338,6 +346,12 @@ impl Connection for AeronConnection {
 
     fn response_stream(&self) -> (&str, i32) {
         (self.streams.as_ref().map_or("", |streams| &streams.response_channel), self.response_stream)
+    }
+
+    fn allow_short_frames(&mut self, is_allowed: bool) {
+        if let Some(outbox) = self.outbox() {
+            outbox.allow_short_frames(is_allowed);
+        }
     }
 
     fn end_message(&mut self) {

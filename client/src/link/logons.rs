@@ -11,6 +11,7 @@ use messages::refusal_reason::RefusalReason;
 use sequencer::client::Logon;
 use sequencer::client::egress_frames::Opened;
 use sequencer::client::missed::Missed;
+use sequencer::short_frames;
 
 /// Delay before retrying a logon that was refused because the node's intake has stopped.
 const RETRY_DELAY_NS: i64 = 250 * MS_NS;
@@ -144,6 +145,7 @@ impl<T: Transport> Link<T> {
             &nonce,
         );
         peer.connection.push_message(&request);
+        peer.connection.allow_short_frames(peer.handshake.schema_version >= short_frames::SCHEMA_VERSION_MIN);
         self.sessions.set_state(slot, State::Requested { correlation_id, sent_ns: now_ns });
         self.sessions.requests.insert(correlation_id, slot);
     }

@@ -4,7 +4,7 @@
 use crate::protocol::encode::{FEE_FIELDS_BYTES, VERSION_WITHOUT_FEES};
 use crate::protocol::event::{CancelReason, MassCancelResponse};
 use crate::protocol::fees::FillFees;
-use crate::protocol::message::current;
+use crate::protocol::message::{has_header, header};
 use crate::protocol::rows::{EventRow, NO_PRICE};
 use messages::{
     ReadBuf, SBE_SCHEMA_ID, accepted_codec, accepted_extended_codec, administered_codec, cancelled_codec, filled_codec,
@@ -24,22 +24,28 @@ impl EventRow {
     /// Like [`EventRow::from_body`], but in place. Returns false, with no change, if the bytes are not an engine event.
     #[inline(always)]
     pub fn set_from_body(&mut self, body: &[u8]) -> bool {
-        if let Some(fields) = Fields::current(body, accepted_codec::SBE_TEMPLATE_ID) {
+        body.split_first_chunk().is_some_and(|(header, block)| self.set_from_parts(*header, block))
+    }
+
+    /// Like [`EventRow::set_from_body`], for a body's SBE header and the bytes after it.
+    #[inline(always)]
+    pub fn set_from_parts(&mut self, header: [u8; ENCODED_LENGTH], block: &[u8]) -> bool {
+        if let Some(fields) = Fields::current(header, block, accepted_codec::SBE_TEMPLATE_ID) {
             *self = fields.accepted(fields.blank());
-        } else if let Some(fields) = Fields::current(body, filled_codec::SBE_TEMPLATE_ID) {
+        } else if let Some(fields) = Fields::current(header, block, filled_codec::SBE_TEMPLATE_ID) {
             *self = fields.filled(fields.blank());
-        } else if let Some(fields) = Fields::current(body, cancelled_codec::SBE_TEMPLATE_ID) {
+        } else if let Some(fields) = Fields::current(header, block, cancelled_codec::SBE_TEMPLATE_ID) {
             *self = fields.cancelled(fields.blank());
         } else {
-            return self.set_from_any_body(body);
+            return self.set_from_any_body(header, block);
         }
         true
     }
 
     /// Slow path of [`EventRow::set_from_body`], for the rarer kinds, funded fills and other schema versions.
     #[inline(never)]
-    fn set_from_any_body(&mut self, body: &[u8]) -> bool {
-        let Some(fields) = Fields::of(body) else { return false };
+    fn set_from_any_body(&mut self, header: [u8; ENCODED_LENGTH], block: &[u8]) -> bool {
+        let Some(fields) = Fields::of(header, block) else { return false };
         let row = fields.blank();
         match fields.template {
             accepted_codec::SBE_TEMPLATE_ID => *self = fields.accepted(row),
@@ -114,11 +120,11 @@ macro_rules! wrap {
 }
 
 impl<'a> Fields<'a> {
-    /// Wraps `body` if it has this template and the block length of the current schema, without fee fields.
+    /// Wraps a body if it has this template and the block length of the current schema, without fee fields.
     #[inline(always)]
-    fn current(body: &'a [u8], template: u16) -> Option<Self> {
+    fn current(actual: [u8; ENCODED_LENGTH], rest: &'a [u8], template: u16) -> Option<Self> {
         let block = event_block_length(template, VERSION_WITHOUT_FEES)?;
-        let bytes = ReadBuf::new(&current(body, block, template)?[ENCODED_LENGTH..]);
+        let bytes = ReadBuf::new(rest.get(..block.into()).filter(|_| has_header(&actual, header(block, template)))?);
         Some(Self { bytes, template, block, version: VERSION_WITHOUT_FEES })
     }
 
@@ -140,13 +146,13 @@ impl<'a> Fields<'a> {
         if self.version > VERSION_WITHOUT_FEES { FillFees(terms) } else { FillFees::NONE }
     }
 
-    /// Wraps `body` if it is an engine event.
+    /// Wraps a body if it is an engine event.
     #[inline]
-    fn of(body: &'a [u8]) -> Option<Self> {
-        let bytes = ReadBuf::new(body.get(..ENCODED_LENGTH)?);
+    fn of(header: [u8; ENCODED_LENGTH], rest: &'a [u8]) -> Option<Self> {
+        let bytes = ReadBuf::new(&header);
         let (block, template) = (bytes.get_u16_at(0), bytes.get_u16_at(2));
         let (schema, version) = (bytes.get_u16_at(4), bytes.get_u16_at(6));
-        let fields = body.get(ENCODED_LENGTH..ENCODED_LENGTH + usize::from(block))?;
+        let fields = rest.get(..usize::from(block))?;
         let is_event = schema == SBE_SCHEMA_ID && block >= event_block_length(template, version)?;
         is_event.then_some(Self { bytes: ReadBuf::new(fields), template, block, version })
     }

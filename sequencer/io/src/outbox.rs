@@ -8,10 +8,13 @@ use aeron_io::sys::{
     aeron_publication_constants_t, aeron_t,
 };
 use aeron_tls::tunnel::{Tunnel, batch_bytes};
+use messages::durability::Durability;
 use prefetch::{LINE_BYTES, prefetch_address_to_write};
 use sequencer::client::FrameOutput;
+use sequencer::egress::envelope::Envelope;
 use sequencer::egress::long_frame::{LongFrame, PendingEvent};
 use sequencer::egress::outbox;
+use sequencer::log::frame::CommandFields;
 use sequencer::node::responses::FlushState;
 use std::cell::RefCell;
 use std::ffi::c_void;
@@ -89,6 +92,32 @@ impl Outbox {
     /// Adapts events to the receiver's schema version.
     pub fn set_schema_version(&mut self, version: u16) {
         self.frames.schema_version = version;
+    }
+
+    /// Sets whether the receiver reads short frames.
+    pub fn allow_short_frames(&mut self, is_allowed: bool) {
+        self.frames.allows_short_frames = is_allowed;
+    }
+
+    /// Queues an engine event. `write` writes its body.
+    #[inline(always)]
+    pub fn push_engine_event(
+        &mut self,
+        envelope: &Envelope,
+        durability: Durability,
+        write: impl FnOnce(&mut [u8]) -> usize,
+    ) {
+        self.prefetch_stream();
+        self.frames.push_engine_event(envelope, durability, write);
+    }
+
+    /// Prefetches the next frame's place in the term buffer, which the driver zeroed on another core. That overlaps the
+    /// cache misses with other work; without it, `flush` would stall on each cache line.
+    #[inline(always)]
+    fn prefetch_stream(&self) {
+        let next = self.stream_end.wrapping_add(self.frames.open_bytes());
+        prefetch_address_to_write(next.wrapping_add(LINE_BYTES));
+        prefetch_address_to_write(next.wrapping_add(2 * LINE_BYTES));
     }
 
     /// Makes the next frame start a new Aeron message.
@@ -194,12 +223,14 @@ impl Outbox {
 impl FrameOutput for Outbox {
     #[inline(always)]
     fn push(&mut self, bytes_max: usize, write: impl FnOnce(&mut [u8]) -> usize) {
-        // The driver zeroed this memory on another core. Prefetching overlaps the cache misses with other work; without
-        // it, `flush` would stall on each cache line.
-        let next = self.stream_end.wrapping_add(self.frames.open_bytes());
-        prefetch_address_to_write(next.wrapping_add(LINE_BYTES));
-        prefetch_address_to_write(next.wrapping_add(2 * LINE_BYTES));
+        self.prefetch_stream();
         self.frames.push(bytes_max, write);
+    }
+
+    #[inline(always)]
+    fn push_command(&mut self, fields: &CommandFields, body: &[u8]) {
+        self.prefetch_stream();
+        self.frames.push_command(fields, body);
     }
 }
 

@@ -4,6 +4,7 @@ use super::Logon;
 use crate::egress::envelope::EVENT_HEADER_BYTES;
 use crate::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader, aligned};
 use crate::session::gateway_numbers::GatewayNumbers;
+use crate::short_frames;
 use messages::boolean::Boolean;
 use messages::durability::Durability;
 use messages::refusal_reason::RefusalReason;
@@ -58,7 +59,7 @@ pub enum EgressFrame {
 }
 
 impl EgressFrame {
-    /// Returns the kind and length of the frame at the start of `bytes`, or `None` if it is incomplete.
+    /// Returns the kind and length of the full frame at the start of `bytes`, or `None` if it is incomplete.
     #[inline(always)]
     pub fn read(bytes: &[u8]) -> Option<(Self, usize)> {
         let header = MessageHeader::read(bytes)?;
@@ -142,14 +143,21 @@ fn read_opened(body: &[u8], header: &MessageHeader, seq: u64, log_epoch: u32, re
     })
 }
 
-/// Iterates over the frames of an egress message. An event's frame includes its body.
+/// Iterates over the frames of an egress message. An event's frame includes its body. A short event is for the session
+/// of the event before it.
 #[inline(always)]
 pub fn frames(message: &[u8]) -> impl Iterator<Item = (EgressFrame, &[u8])> {
-    let mut rest = message;
+    let (mut rest, mut session) = (message, 0);
     std::iter::from_fn(
         #[inline(always)]
         move || {
-            let (kind, length) = EgressFrame::read(rest)?;
+            let (kind, length) = match short_frames::split(rest) {
+                Some((_, block)) => (EgressFrame::Session(session), MESSAGE_HEADER_BYTES + block.len()),
+                None => EgressFrame::read(rest)?,
+            };
+            if let EgressFrame::Session(recipient) = kind {
+                session = recipient;
+            }
             let bytes = &rest[..length];
             rest = rest.get(aligned(length)..).unwrap_or_default();
             Some((kind, bytes))

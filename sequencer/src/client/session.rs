@@ -8,12 +8,10 @@ use super::pending_commands::PendingCommands;
 use super::response_rows::{closed_row, outcome_row};
 use super::rows::RowSink;
 use super::{CORRELATION_ID_MIN, FrameOutput, Logon};
-use crate::egress::envelope::EVENT_HEADER_BYTES;
-use crate::log::frame::{
-    COMMAND_HEADER_BYTES, CommandFields, MESSAGE_HEADER_BYTES, MessageHeader, NEW_ORDER_BODY_BYTES, aligned,
-    write_command,
-};
+use crate::egress::envelope::{EVENT_HEADER_BYTES, Envelope};
+use crate::log::frame::{CommandFields, MESSAGE_HEADER_BYTES, MessageHeader, NEW_ORDER_BODY_BYTES, aligned};
 use crate::session::drop_copies::CopyPosition;
+use crate::short_frames;
 use engine::limits::COMMAND_BODY_BYTES_MAX;
 use engine::message;
 use engine::rows::{CommandRow, EventRow, encode_command};
@@ -27,7 +25,7 @@ use prefetch::{lines_ahead, prefetch};
 use std::collections::BTreeSet;
 
 /// Length of the shortest egress frame, which bounds the number of frames in a message.
-pub const EGRESS_FRAME_BYTES_MIN: usize = 24;
+pub const EGRESS_FRAME_BYTES_MIN: usize = 16;
 
 /// Delay before a client resends commands that the node refused for lack of capacity.
 pub const RESEND_DELAY_NS: i64 = 20_000_000;
@@ -73,6 +71,8 @@ pub struct ClientSession {
     pub copies: CopyPosition,
     /// True if the log numbers events.
     has_event_numbers: bool,
+    /// The last full event. It is kept between reads, because a message may be read frame by frame.
+    base: Envelope,
 }
 
 impl ClientSession {
@@ -96,6 +96,7 @@ impl ClientSession {
             missed: None,
             copies: CopyPosition::default(),
             has_event_numbers: logon.next_event != 0,
+            base: Envelope::default(),
         }
     }
 
@@ -200,8 +201,8 @@ impl ClientSession {
         for (number, body) in (self.next_number..).zip(self.pending.iter_from(self.pending.count() - count)) {
             // With a constant length, the checksum and the copy need no loop.
             match <&[u8; NEW_ORDER_BODY_BYTES]>::try_from(body) {
-                Ok(fixed) => push(out, &self.fields(number), fixed),
-                Err(_) => push(out, &self.fields(number), body),
+                Ok(fixed) => out.push_command(&self.fields(number), fixed),
+                Err(_) => out.push_command(&self.fields(number), body),
             }
         }
         self.next_number += count as u64;
@@ -211,7 +212,7 @@ impl ClientSession {
     /// Numbers and sends one command. The window must not be full.
     #[inline]
     pub fn send(&mut self, body: &[u8], out: &mut impl FrameOutput) {
-        push(out, &self.fields(self.next_number), body);
+        out.push_command(&self.fields(self.next_number), body);
         self.pending.push(body.len(), |buffer| {
             buffer.copy_from_slice(body);
             body.len()
@@ -270,19 +271,35 @@ impl ClientSession {
     #[inline]
     pub fn read(&mut self, message: &[u8], now_ns: i64, rows: &mut impl RowSink) {
         let mut rest = message;
-        while let Some(header) = MessageHeader::read(rest) {
+        while !rest.is_empty() {
             lines_ahead(rest).for_each(prefetch);
-            let length = match header.template {
-                event_codec::SBE_TEMPLATE_ID => self.event(rest, now_ns, rows),
-                refused_codec::SBE_TEMPLATE_ID => self.refused(rest, now_ns),
-                challenge_codec::SBE_TEMPLATE_ID => {
-                    // A new node has read this connection's stream from its `Connect` on, and does not know this logon.
-                    self.error = self.error.or(Some(SessionError::LoggedOff));
-                    Some(MESSAGE_HEADER_BYTES + header.block_length as usize)
+            let length = match short_frames::split(rest) {
+                Some((short, block)) => {
+                    let (envelope, header) = short_frames::events::read(&self.base, short);
+                    if !self.engine_event(&envelope, header, block, now_ns, rows) {
+                        self.on_event(&envelope, now_ns); // an unknown kind can still end a response
+                    }
+                    Some(MESSAGE_HEADER_BYTES + block.len())
                 }
-                _ => Some(MESSAGE_HEADER_BYTES + header.block_length as usize),
+                None => self.full_frame(rest, now_ns, rows),
             };
             rest = length.and_then(|length| rest.get(aligned(length)..)).unwrap_or_default();
+        }
+    }
+
+    /// Decodes the frame at the start of `bytes`. Returns its length, or `None` if it is malformed.
+    #[inline(always)]
+    fn full_frame(&mut self, bytes: &[u8], now_ns: i64, rows: &mut impl RowSink) -> Option<usize> {
+        let header = MessageHeader::read(bytes)?;
+        match header.template {
+            event_codec::SBE_TEMPLATE_ID => self.event(bytes, now_ns, rows),
+            refused_codec::SBE_TEMPLATE_ID => self.refused(bytes, now_ns),
+            challenge_codec::SBE_TEMPLATE_ID => {
+                // A new node has read this connection's stream from its `Connect` on, and does not know this logon.
+                self.error = self.error.or(Some(SessionError::LoggedOff));
+                Some(MESSAGE_HEADER_BYTES + header.block_length as usize)
+            }
+            _ => Some(MESSAGE_HEADER_BYTES + header.block_length as usize),
         }
     }
 
@@ -294,7 +311,7 @@ impl ClientSession {
         }
         for (candidate, body) in (self.acked_through + 1..).zip(self.pending.iter_from(0)) {
             if candidate >= number && !self.closed.contains(&candidate) {
-                push(out, &self.fields(candidate), body);
+                out.push_command(&self.fields(candidate), body);
             }
         }
         for &number in self.queried.difference(&self.closed) {
@@ -305,7 +322,7 @@ impl ClientSession {
     fn push_query(&self, number: u64, out: &mut impl FrameOutput) {
         let mut body = [0; QUERY_BYTES];
         message!(query_outcome_codec::QueryOutcomeEncoder, body, |query| query.number(number));
-        push(out, &self.fields(0), &body);
+        out.push_command(&self.fields(0), &body);
     }
 
     fn fields(&self, number: u64) -> CommandFields {
@@ -314,33 +331,53 @@ impl ClientSession {
 
     #[inline]
     fn event(&mut self, bytes: &[u8], now_ns: i64, rows: &mut impl RowSink) -> Option<usize> {
-        let (header, rest) = bytes.split_first_chunk()?;
-        let fields = header_fields(header);
-        let body = rest.get(..usize::from(fields.body_length()))?;
-        let row = rows.next_row();
-        if row.set_from_body(body) {
-            copy_header(row, header);
-            rows.commit();
-            if fields.session() == self.id {
-                self.last_event.number += u64::from(self.has_event_numbers);
-            } else {
-                let count = if self.copies.seq == fields.seq() { self.copies.count } else { 0 };
-                self.copies = CopyPosition { seq: fields.seq(), count: count.saturating_add(1) };
-            }
-            if let Some(number) = self.on_event_header(header, now_ns) {
-                self.on_response(number, now_ns);
-            }
-        } else {
-            self.session_level_event(header, body, now_ns, rows)?;
+        let (envelope, body) = Envelope::read(bytes)?;
+        let (header, block) = body.split_first_chunk()?;
+        self.base = envelope;
+        if !self.engine_event(&envelope, *header, block, now_ns, rows) {
+            self.session_level_event(&{ self.base }, body, now_ns, rows)?;
         }
         Some(EVENT_HEADER_BYTES + body.len())
+    }
+
+    /// Decodes a body from its SBE header and block. Returns false if it is not an engine event.
+    #[inline(always)]
+    fn engine_event(
+        &mut self,
+        envelope: &Envelope,
+        header: [u8; MESSAGE_HEADER_BYTES],
+        block: &[u8],
+        now_ns: i64,
+        rows: &mut impl RowSink,
+    ) -> bool {
+        let row = rows.next_row();
+        if !row.set_from_parts(header, block) {
+            return false;
+        }
+        copy_header(row, envelope);
+        rows.commit();
+        if envelope.session == self.id {
+            self.last_event.number += u64::from(self.has_event_numbers);
+        } else {
+            let count = if self.copies.seq == envelope.seq { self.copies.count } else { 0 };
+            self.copies = CopyPosition { seq: envelope.seq, count: count.saturating_add(1) };
+        }
+        self.on_event(envelope, now_ns);
+        true
+    }
+
+    #[inline(always)]
+    fn on_event(&mut self, envelope: &Envelope, now_ns: i64) {
+        if let Some(number) = self.on_event_header(envelope, now_ns) {
+            self.on_response(number, now_ns);
+        }
     }
 
     /// Decodes a session-level event, which does not come from the engine. Returns `None` if it is malformed.
     #[cold]
     fn session_level_event(
         &mut self,
-        header: &[u8; EVENT_HEADER_BYTES],
+        header: &Envelope,
         body: &[u8],
         now_ns: i64,
         rows: &mut impl RowSink,
@@ -388,13 +425,12 @@ impl ClientSession {
     /// Resets the response timeout if the event belongs to a command of this session. Returns the command number if it
     /// is that command's last event.
     #[inline(always)]
-    fn on_event_header(&mut self, header: &[u8; EVENT_HEADER_BYTES], now_ns: i64) -> Option<u64> {
-        let fields = header_fields(header);
-        if fields.session() != self.id || fields.number() == 0 {
+    fn on_event_header(&mut self, header: &Envelope, now_ns: i64) -> Option<u64> {
+        if header.session != self.id || header.number == 0 {
             return None;
         }
         self.reset_timeout(now_ns);
-        fields.flags().get_last().then(|| fields.number())
+        header.last.then_some(header.number)
     }
 
     #[inline]
@@ -488,22 +524,7 @@ fn last_event_before(logon: &Logon) -> LastEvent {
 
 /// Copies the fields of an event's header into its row.
 #[inline(always)]
-fn copy_header(row: &mut EventRow, header: &[u8; EVENT_HEADER_BYTES]) {
-    let fields = header_fields(header);
-    (row.seq, row.time_ns, row.number) = (fields.seq(), fields.time(), fields.number());
-    (row.session, row.index, row.flags) = (fields.session(), fields.index(), fields.flags().0);
-}
-
-#[inline(always)]
-fn header_fields(header: &[u8; EVENT_HEADER_BYTES]) -> event_codec::EventDecoder<'_> {
-    event_codec::EventDecoder::default().wrap(ReadBuf::new(header), MESSAGE_HEADER_BYTES, 0, 0)
-}
-
-#[inline(always)]
-fn push(out: &mut impl FrameOutput, fields: &CommandFields, body: &[u8]) {
-    out.push(
-        aligned(COMMAND_HEADER_BYTES + body.len()),
-        #[inline(always)]
-        |frame| write_command(frame, fields, body),
-    );
+fn copy_header(row: &mut EventRow, header: &Envelope) {
+    (row.seq, row.time_ns, row.number) = (header.seq, header.time_ns, header.number);
+    (row.session, row.index, row.flags) = (header.session, header.index, header.flags().0);
 }

@@ -8,13 +8,13 @@ use engine::limits::EVENT_BODY_BYTES_MAX;
 use engine::message;
 use messages::durability::Durability;
 use messages::event_flags::EventFlags;
-use messages::{copy_to_codec, event_codec};
+use messages::{ReadBuf, copy_to_codec, event_codec};
 
 /// Message header and block of an `Event`.
 pub(crate) const EVENT_HEADER_BYTES: usize = MESSAGE_HEADER_BYTES + event_codec::SBE_BLOCK_LENGTH as usize;
 
 /// Maximum length of an event with its header.
-pub(crate) const EVENT_BYTES_MAX: usize = EVENT_HEADER_BYTES + EVENT_BODY_BYTES_MAX;
+pub const EVENT_BYTES_MAX: usize = EVENT_HEADER_BYTES + EVENT_BODY_BYTES_MAX;
 
 /// Length of the `CopyTo` prefix, which names the recipient of a drop copy.
 const COPY_TO_BYTES: usize = aligned(MESSAGE_HEADER_BYTES + copy_to_codec::SBE_BLOCK_LENGTH as usize);
@@ -23,19 +23,44 @@ const COPY_TO_BYTES: usize = aligned(MESSAGE_HEADER_BYTES + copy_to_codec::SBE_B
 pub(crate) const COPY_BYTES_MAX: usize = COPY_TO_BYTES + EVENT_BYTES_MAX;
 
 /// Fields of the `Event` header.
-#[derive(Clone, Copy, Default)]
-pub(crate) struct Envelope {
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Envelope {
+    /// Seq of the frame that caused the event.
     pub seq: u64,
+    /// Timestamp of that frame.
     pub time_ns: i64,
+    /// The recipient's command number; 0 for an unsolicited event.
     pub number: u64,
+    /// The recipient.
     pub session: u32,
+    /// The epoch of the log.
     pub epoch: u32,
+    /// Position among the events of its frame.
     pub index: u32,
+    /// True if the event ends a response.
     pub last: bool,
+    /// True in the response to a resent command.
     pub repeated: bool,
 }
 
 impl Envelope {
+    /// Decodes the event at the start of `bytes` into its envelope and body. Returns `None` if it is incomplete.
+    #[inline(always)]
+    pub fn read(bytes: &[u8]) -> Option<(Self, &[u8])> {
+        let (header, rest) = bytes.split_at_checked(EVENT_HEADER_BYTES)?;
+        let fields = event_codec::EventDecoder::default().wrap(ReadBuf::new(header), MESSAGE_HEADER_BYTES, 0, 0);
+        let (seq, time_ns, number) = (fields.seq(), fields.time(), fields.number());
+        let (session, epoch, index) = (fields.session(), fields.epoch(), fields.index());
+        let (last, repeated) = (fields.flags().get_last(), fields.flags().get_repeated());
+        let body = rest.get(..usize::from(fields.body_length()))?;
+        Some((Self { seq, time_ns, number, session, epoch, index, last, repeated }, body))
+    }
+
+    #[inline(always)]
+    pub(crate) fn flags(&self) -> EventFlags {
+        *EventFlags::default().set_last(self.last).set_repeated(self.repeated)
+    }
+
     /// Returns the fields that all events of a frame share.
     #[inline(always)]
     pub fn of_frame(frame: &SequencedFrame) -> Self {
@@ -43,7 +68,7 @@ impl Envelope {
         Self { seq, time_ns, number: command.number, session: command.session, epoch, ..Self::default() }
     }
 
-    pub fn of_outcome(number: u64, outcome: &Outcome) -> Self {
+    pub(crate) fn of_outcome(number: u64, outcome: &Outcome) -> Self {
         let Outcome { seq, time_ns, .. } = *outcome;
         Self { seq, time_ns, number, last: true, repeated: true, ..Self::default() }
     }
@@ -89,12 +114,10 @@ impl Envelope {
     #[inline(always)]
     pub fn write(&self, durability: Durability, frame: &mut [u8], write: impl FnOnce(&mut [u8]) -> usize) -> usize {
         let length = write(&mut frame[EVENT_HEADER_BYTES..]);
-        let mut flags = EventFlags::default();
-        flags.set_last(self.last).set_repeated(self.repeated);
         message!(event_codec::EventEncoder, frame, |header| {
             header.seq(self.seq).time(self.time_ns).number(self.number).session(self.session);
             header.epoch(self.epoch).index(self.index).body_length(length as u16).durability(durability);
-            header.flags(flags)
+            header.flags(self.flags())
         });
         EVENT_HEADER_BYTES + length
     }

@@ -1,14 +1,18 @@
 //! Batches the frames for one receiver into messages. Under load one offer carries hundreds of events; when idle each
 //! goes out at once. Events of a long frame are encoded when they reach the front of the queue.
+//!
+//! Every limit counts a [short frame](crate::short_frames) with its full length, so it means the same in both forms.
 
 use crate::client::FrameOutput;
 use crate::client::egress_frames::EgressFrame;
-use crate::egress::envelope::{COPY_BYTES_MAX, EVENT_HEADER_BYTES};
+use crate::egress::envelope::{COPY_BYTES_MAX, EVENT_BYTES_MAX, EVENT_HEADER_BYTES, Envelope};
 use crate::egress::long_frame::{LongFrame, PendingEvent, PendingEvents};
 use crate::limits::FRAME_ALIGNMENT;
-use crate::log::frame::aligned;
+use crate::log::frame::{COMMAND_HEADER_BYTES, CommandFields, aligned, write_command};
+use crate::short_frames::{commands, events};
 use engine::downgrade::downgrade_body;
 use messages::SBE_SCHEMA_VERSION;
+use messages::durability::Durability;
 use std::collections::VecDeque;
 use std::rc::Rc;
 
@@ -24,6 +28,18 @@ pub struct Outbox {
     pub schema_version: u16,
     /// Number of bytes of the first message that are adapted to that version.
     downgraded_bytes: usize,
+    /// True if the receiver reads short frames. It gets short events only if they need no downgrade.
+    pub allows_short_frames: bool,
+    run: Run,
+}
+
+/// The header that the next frame of the open message may omit.
+enum Run {
+    None,
+    /// The fields of the next command.
+    Commands(CommandFields),
+    /// The last full event.
+    Events(Envelope),
 }
 
 enum Queued {
@@ -36,6 +52,8 @@ enum Queued {
 struct Message {
     bytes: Vec<u8>,
     length: usize,
+    /// Length of the headers that its short frames omit.
+    omitted_bytes: usize,
 }
 
 impl Outbox {
@@ -49,13 +67,15 @@ impl Outbox {
             spare: Vec::new(),
             schema_version: SBE_SCHEMA_VERSION,
             downgraded_bytes: 0,
+            allows_short_frames: false,
+            run: Run::None,
         }
     }
 
     /// Makes the next frame start a new message.
     pub fn end_message(&mut self) {
         if self.open.length > 0 {
-            self.queued_bytes += self.open.length;
+            self.queued_bytes += self.open.full_length();
             self.queue.push_back(Queued::Message(self.open.take()));
             self.reopen();
         }
@@ -64,7 +84,7 @@ impl Outbox {
     /// Returns the queued bytes, excluding the events of long frames, which all outboxes share.
     #[inline]
     pub fn queued_bytes(&self) -> usize {
-        self.queued_bytes + self.open.length
+        self.queued_bytes + self.open.full_length()
     }
 
     /// Returns the length of the message being filled.
@@ -93,9 +113,9 @@ impl Outbox {
     pub fn sent(&mut self) {
         self.downgraded_bytes = 0;
         if let Some(Queued::Message(mut message)) = self.queue.pop_front() {
-            self.queued_bytes -= message.length;
+            self.queued_bytes -= message.full_length();
             if message.bytes.len() > self.message_bytes_max {
-                message.length = 0;
+                (message.length, message.omitted_bytes) = (0, 0);
                 self.spare.push(message);
             }
         } else {
@@ -106,8 +126,45 @@ impl Outbox {
     /// Empties the open message and shrinks it to `message_bytes_max`.
     #[inline]
     fn reopen(&mut self) {
-        self.open.length = 0;
+        (self.open.length, self.open.omitted_bytes, self.run) = (0, 0, Run::None);
         self.open.bytes.truncate(self.message_bytes_max + FRAME_ALIGNMENT);
+    }
+
+    /// Queues an engine event, as a short frame if possible. `write` writes its body.
+    #[inline(always)]
+    pub fn push_engine_event(
+        &mut self,
+        envelope: &Envelope,
+        durability: Durability,
+        write: impl FnOnce(&mut [u8]) -> usize,
+    ) {
+        self.reserve(EVENT_BYTES_MAX);
+        if let Run::Events(base) = &self.run
+            && let Some(step) = events::step(base, envelope)
+        {
+            self.open.omitted_bytes = self.open.omitted_bytes.wrapping_add(EVENT_HEADER_BYTES);
+            return self.open.append(
+                EVENT_BYTES_MAX,
+                #[inline(always)]
+                |frame| events::write(frame, step, envelope, write),
+            );
+        }
+        if self.allows_short_frames && self.schema_version >= SBE_SCHEMA_VERSION {
+            self.run = Run::Events(*envelope);
+        }
+        self.open.append(
+            EVENT_BYTES_MAX,
+            #[inline(always)]
+            |frame| envelope.write(durability, frame, write),
+        );
+    }
+
+    /// Starts a new message unless the open one has space for a frame of `bytes_max`.
+    #[inline(always)]
+    fn reserve(&mut self, bytes_max: usize) {
+        if self.open.full_length().wrapping_add(bytes_max + FRAME_ALIGNMENT) > self.open.bytes.len() {
+            self.start_message(bytes_max);
+        }
     }
 
     /// Queues one event of a long frame.
@@ -172,10 +229,22 @@ impl Message {
     /// Takes the buffer, or copies the frames if they fill less than half of it: the buffer would hold far more memory
     /// than `queued_bytes` counts.
     fn take(&mut self) -> Self {
-        match self.length {
-            length if length < self.bytes.len() / 2 => Self { bytes: self.bytes[..length].to_vec(), length },
-            _ => std::mem::take(self),
+        match self.full_length() < self.bytes.len() / 2 {
+            true => Self { bytes: self.bytes[..self.length].to_vec(), ..*self },
+            false => std::mem::take(self),
         }
+    }
+
+    #[inline(always)]
+    fn full_length(&self) -> usize {
+        self.length.wrapping_add(self.omitted_bytes)
+    }
+
+    /// Appends a frame for which space is reserved.
+    #[inline(always)]
+    fn append(&mut self, bytes_max: usize, write: impl FnOnce(&mut [u8]) -> usize) {
+        let start = self.length;
+        self.length = start.wrapping_add(write_padded(self.space(bytes_max).expect("space is reserved"), write));
     }
 
     /// Returns space for exactly one frame and its padding, so that the compiler knows the length.
@@ -210,14 +279,33 @@ fn write_padded(space: &mut [u8], write: impl FnOnce(&mut [u8]) -> usize) -> usi
 impl FrameOutput for Outbox {
     #[inline(always)]
     fn push(&mut self, bytes_max: usize, write: impl FnOnce(&mut [u8]) -> usize) {
-        loop {
-            let start = self.open.length;
-            match self.open.space(bytes_max) {
-                Some(space) => {
-                    self.open.length = start.wrapping_add(write_padded(space, write));
-                    return;
-                }
-                None => self.start_message(bytes_max),
+        self.reserve(bytes_max);
+        self.open.append(bytes_max, write);
+        self.run = Run::None;
+    }
+
+    #[inline(always)]
+    fn push_command(&mut self, fields: &CommandFields, body: &[u8]) {
+        let bytes_max = aligned(COMMAND_HEADER_BYTES + body.len());
+        self.reserve(bytes_max);
+        match &mut self.run {
+            Run::Commands(next) if next == fields && commands::fits(body) => {
+                next.number += 1;
+                self.open.omitted_bytes = self.open.omitted_bytes.wrapping_add(COMMAND_HEADER_BYTES);
+                self.open.append(
+                    body.len(),
+                    #[inline(always)]
+                    |frame| commands::write(frame, body),
+                );
+            }
+            run => {
+                *run =
+                    commands::successor(fields).filter(|_| self.allows_short_frames).map_or(Run::None, Run::Commands);
+                self.open.append(
+                    bytes_max,
+                    #[inline(always)]
+                    |frame| write_command(frame, fields, body),
+                );
             }
         }
     }

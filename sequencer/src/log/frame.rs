@@ -23,7 +23,7 @@ pub(crate) const ORDER_TEMPLATES: RangeInclusive<u16> =
     new_order_codec::SBE_TEMPLATE_ID..=replace_order_codec::SBE_TEMPLATE_ID;
 
 /// Message headers of the two frames in this schema version.
-const COMMAND: [u8; MESSAGE_HEADER_BYTES] =
+pub(crate) const COMMAND: [u8; MESSAGE_HEADER_BYTES] =
     message::header(command_codec::SBE_BLOCK_LENGTH, command_codec::SBE_TEMPLATE_ID);
 const STAMP: [u8; MESSAGE_HEADER_BYTES] =
     message::header(sequenced_codec::SBE_BLOCK_LENGTH, sequenced_codec::SBE_TEMPLATE_ID);

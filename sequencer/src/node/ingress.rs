@@ -15,6 +15,7 @@ use crate::limits::INGRESS_MESSAGE_BYTES_MAX;
 use crate::log::frame::{FrameError, MESSAGE_HEADER_BYTES, MessageHeader, aligned};
 use crate::sequencer::CheckedCommand;
 use crate::session::users::{OPERATOR, UserName};
+use crate::short_frames::{CONNECT_TRAILER, commands};
 use messages::boolean::Boolean;
 use messages::durability::Durability;
 use messages::logon_codec::LogonDecoder;
@@ -114,14 +115,31 @@ impl<A: ResponseStreams> Node<A> {
         // compiler from reading the original instead.
         let mut copy = std::mem::take(&mut self.message);
         message.clone_into(&mut copy);
-        self.dispatch(std::hint::black_box(&copy), poll, observer);
+        let action = match std::hint::black_box(&copy[..]) {
+            full if commands::are_all_full(full) => self.dispatch(full, poll, observer),
+            other => self.expand_and_dispatch(other, poll, observer),
+        };
         self.message = copy;
-        poll.read_bytes += message.len();
-        if poll.read_bytes >= BYTES_PER_POLL { PollAction::Break } else { PollAction::Continue }
+        action
     }
 
-    #[inline]
-    fn dispatch(&mut self, message: &[u8], poll: &mut StreamPoll, observer: &mut impl NodeObserver) {
+    #[inline(never)]
+    fn expand_and_dispatch(
+        &mut self,
+        message: &[u8],
+        poll: &mut StreamPoll,
+        observer: &mut impl NodeObserver,
+    ) -> PollAction {
+        let mut buffer = std::mem::take(&mut self.expanded);
+        let full = commands::expand(message, &mut buffer);
+        let has_capacity = self.sequencer.has_capacity(full.len());
+        let action = if has_capacity { self.dispatch(full, poll, observer) } else { PollAction::Abort };
+        self.expanded = buffer;
+        action
+    }
+
+    #[inline(always)]
+    fn dispatch(&mut self, message: &[u8], poll: &mut StreamPoll, observer: &mut impl NodeObserver) -> PollAction {
         match MessageHeader::read(message).map(|header| header.template) {
             Some(command_codec::SBE_TEMPLATE_ID) => self.commands(message, poll, observer),
             Some(connect_codec::SBE_TEMPLATE_ID) => self.connect(poll.connection, message),
@@ -129,9 +147,11 @@ impl<A: ResponseStreams> Node<A> {
             Some(disconnect_codec::SBE_TEMPLATE_ID) => self.disconnect(poll.connection, message),
             _ => self.counts.bad_frames += 1,
         }
+        poll.read_bytes += message.len();
+        if poll.read_bytes >= BYTES_PER_POLL { PollAction::Break } else { PollAction::Continue }
     }
 
-    #[inline]
+    #[inline(always)]
     fn commands(&mut self, mut rest: &[u8], poll: &mut StreamPoll, observer: &mut impl NodeObserver) {
         while !rest.is_empty() {
             let (connection, stamped_before) = (poll.connection, self.sequencer.positions().stamped);
@@ -343,7 +363,16 @@ pub(super) fn read_connect(message: &[u8]) -> Option<Connect<'_>> {
     let is_supported_version = fields.protocol_version() == PROTOCOL_VERSION;
     let (stream_id, correlation_id) = (fields.response_stream(), fields.correlation_id());
     let schema_version = MessageHeader::read(message)?.version;
-    Some(Connect { channel, stream_id, correlation_id, is_supported_version, schema_version, redirect: None })
+    let reads_short_frames = message[root_end + size_of::<u16>() + channel.len()..].starts_with(CONNECT_TRAILER);
+    Some(Connect {
+        channel,
+        stream_id,
+        correlation_id,
+        is_supported_version,
+        schema_version,
+        reads_short_frames,
+        redirect: None,
+    })
 }
 
 /// Decodes the root block of a `Logon` message.

@@ -40,6 +40,8 @@ pub struct Connect<'a> {
     pub is_supported_version: bool,
     /// The client's schema version.
     pub schema_version: u16,
+    /// True if the client has requested short events.
+    pub reads_short_frames: bool,
     /// Set by a member that is not the leader: the leader's id, or 0. A `NotLeader` refusal then precedes the greeting.
     pub redirect: Option<u64>,
 }

@@ -8,6 +8,7 @@ use sequencer::ingress::intake::{Attached, Claim, Verdict};
 use sequencer::log::frame::{
     COMMAND_HEADER_BYTES, CommandFields, MESSAGE_HEADER_BYTES, SequencedFrame, write_command_header,
 };
+use sequencer::node::Journal;
 use sequencer::replica::{Applied, Replica};
 use sequencer::sequencer::{FrameSink, Sequencer, SequencerConfig};
 use sequencer::session::drop_copies::DropCopies;
@@ -23,6 +24,24 @@ pub struct ExecutedFrames(pub Vec<(u64, Applied, Vec<Event>)>);
 impl FrameSink for ExecutedFrames {
     fn applied(&mut self, frame: &SequencedFrame, applied: Applied, events: &mut Vec<Event>, _: &DropCopies) {
         self.0.push((frame.seq, applied, events.to_vec()));
+    }
+}
+
+/// A journal that persists each block immediately.
+pub struct MemoryJournal(pub Vec<Vec<u8>>);
+
+impl Journal for MemoryJournal {
+    fn persisted(&mut self) -> u64 {
+        self.0.len() as u64
+    }
+    fn is_free(&self) -> bool {
+        true
+    }
+    fn write(&mut self, _: u64, block: &[u8]) {
+        self.0.push(block.to_vec());
+    }
+    fn is_stopped(&self) -> bool {
+        false
     }
 }
 

@@ -32,6 +32,7 @@ mod session_commands;
 mod sessions;
 mod settings;
 mod shared_memory;
+mod short_frames;
 mod snapshots;
 mod steady_time;
 mod tenants;

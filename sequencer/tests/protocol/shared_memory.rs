@@ -1,15 +1,15 @@
 //! A client that shares memory with the node modifies a command while the node reads it.
 
 use crate::egress_harness::RecordingOutboxes;
-use crate::harness::{TestSequencer, command};
+use crate::harness::{MemoryJournal, TestSequencer, command};
 use messages::durability::Durability::Fsync;
 use sequencer::egress::Egress;
 use sequencer::ingress::intake::Claim;
 use sequencer::limits::COMMAND_BODY_BYTES_MAX;
 use sequencer::log::block::SealedBlock;
 use sequencer::log::frame::COMMAND_HEADER_BYTES;
+use sequencer::node::Node;
 use sequencer::node::ingress::{Ingress, PollAction};
-use sequencer::node::{Journal, Node};
 use std::sync::atomic::{AtomicBool, AtomicU8, Ordering::Relaxed};
 use std::thread;
 
@@ -40,24 +40,6 @@ impl Ingress for &SharedBuffer {
     fn receive(&mut self, _: usize, on_message: &mut dyn FnMut(&[u8]) -> PollAction) -> Result<usize, String> {
         on_message(self.bytes());
         Ok(1)
-    }
-}
-
-/// A journal that persists each block immediately.
-struct MemoryJournal(Vec<Vec<u8>>);
-
-impl Journal for MemoryJournal {
-    fn persisted(&mut self) -> u64 {
-        self.0.len() as u64
-    }
-    fn is_free(&self) -> bool {
-        true
-    }
-    fn write(&mut self, _: u64, block: &[u8]) {
-        self.0.push(block.to_vec());
-    }
-    fn is_stopped(&self) -> bool {
-        false
     }
 }
 

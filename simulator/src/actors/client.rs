@@ -23,6 +23,7 @@ use sequencer::egress::outbox::Outbox;
 use sequencer::ingress::intake::Claim;
 use sequencer::session::names::SessionName;
 use sequencer::session::users::{OPERATOR, User};
+use sequencer::short_frames::CONNECT_TRAILER;
 
 const LOGON_TIMEOUT_NS: i64 = 20_000_000;
 const RECONNECT_DELAY_NS_MAX: i64 = 2_000_000;
@@ -237,7 +238,10 @@ impl SimulatedClient {
         let connection = context.network.connect(self.members.choose(&mut self.random));
         take(&mut self.out);
         self.state = ConnectionState::Opening { connection, since_ns: context.now_ns, logon: 0 };
-        self.transmit(connect(connection), context);
+        // Each direction changes its form between connections, as in a cluster of mixed releases.
+        self.out.allows_short_frames = connection & 1 != 0;
+        let trailer = if connection & 2 != 0 { CONNECT_TRAILER } else { &[] };
+        self.transmit([&connect(connection), trailer].concat(), context);
     }
 
     /// Responds to a challenge. A restarted node sends a new one.

@@ -4,9 +4,11 @@ use crate::actors::logon::{Nonce, authenticate, parse_channel};
 use crate::actors::users::find_user;
 use crate::environment::network::{ChannelId, MESSAGE_BYTES};
 use crate::environment::random::Random;
+use messages::durability::Durability;
 use messages::logon_codec::LogonDecoder;
 use sequencer::client::FrameOutput;
 use sequencer::egress::Outboxes;
+use sequencer::egress::envelope::Envelope;
 use sequencer::egress::long_frame::{LongFrame, PendingEvent};
 use sequencer::egress::outbox::Outbox;
 use sequencer::ingress::intake::ConnectionId;
@@ -35,7 +37,7 @@ pub struct Outbound {
 
 enum StreamState {
     Unconnected,
-    Opening { until_ns: i64, channel_id: ChannelId, correlation_id: u64, leader: Option<u64> },
+    Opening { until_ns: i64, channel_id: ChannelId, correlation_id: u64, leader: Option<u64>, is_short: bool },
     Open { channel_id: ChannelId, nonce: Nonce, outbox: Outbox },
 }
 
@@ -68,9 +70,12 @@ impl Outbound {
     pub fn advance(&mut self, now_ns: i64) {
         self.now_ns = now_ns;
         for stream in self.streams.values_mut() {
-            let StreamState::Opening { until_ns, channel_id, correlation_id, leader } = *stream else { continue };
+            let StreamState::Opening { until_ns, channel_id, correlation_id, leader, is_short } = *stream else {
+                continue;
+            };
             if until_ns <= now_ns {
                 let (mut outbox, mut nonce) = (outbox(), Nonce::default());
+                outbox.allows_short_frames = is_short;
                 nonce[..8].copy_from_slice(&self.random.next_u64().to_le_bytes());
                 // Only the production client has a correlation id here; the others learn of the leader at their logon.
                 if let Some(leader) = leader.filter(|_| correlation_id != 0) {
@@ -104,8 +109,9 @@ impl ResponseStreams for Outbound {
     fn connect(&mut self, connection: ConnectionId, request: &Connect) -> bool {
         let Some(channel_id) = parse_channel(request.channel) else { return false };
         let until_ns = self.now_ns + self.random.between(SETUP_NS.0, SETUP_NS.1);
-        let (correlation_id, leader) = (request.correlation_id, request.redirect);
-        self.streams.insert(connection, StreamState::Opening { until_ns, channel_id, correlation_id, leader });
+        let (correlation_id, leader, is_short) = (request.correlation_id, request.redirect, request.reads_short_frames);
+        self.streams
+            .insert(connection, StreamState::Opening { until_ns, channel_id, correlation_id, leader, is_short });
         true
     }
 
@@ -147,6 +153,18 @@ impl Outboxes for Outbound {
     fn push(&mut self, id: ConnectionId, bytes_max: usize, write: impl FnOnce(&mut [u8]) -> usize) -> bool {
         let Some(outbox) = self.outbox(id) else { return false };
         outbox.push(bytes_max, write);
+        true
+    }
+
+    fn push_engine_event(
+        &mut self,
+        id: ConnectionId,
+        envelope: &Envelope,
+        durability: Durability,
+        write: impl FnOnce(&mut [u8]) -> usize,
+    ) -> bool {
+        let Some(outbox) = self.outbox(id) else { return false };
+        outbox.push_engine_event(envelope, durability, write);
         true
     }
 

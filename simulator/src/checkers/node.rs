@@ -12,6 +12,7 @@ use crate::report::{Count, RunReport};
 use engine::event::Event;
 use messages::durability::Durability;
 use messages::{copy_to_codec, event_codec, refused_codec, resend_codec};
+use sequencer::egress::envelope::{EVENT_BYTES_MAX, Envelope};
 use sequencer::ingress::intake::{Attached, ConnectionId, Verdict};
 use sequencer::log::frame::{MessageHeader, SequencedFrame};
 use sequencer::node::NodeObserver;
@@ -19,6 +20,7 @@ use sequencer::node::held_refusals::is_final;
 use sequencer::replica::{Applied, Replica};
 use sequencer::sequencer::CheckedCommand;
 use sequencer::session::users::OPERATOR;
+use sequencer::short_frames;
 use std::collections::BTreeSet;
 
 /// The checkers and expected state for one node.
@@ -35,6 +37,17 @@ pub struct NodeChecker {
     epoch_must_rise: bool,
     /// Set once a later leader has committed a block: the last connection that was opened before then.
     pub superseded_after: Option<ChannelId>,
+}
+
+/// Writes the full form of a short event and returns its length. Returns `None` for any other frame.
+fn expand_event(base: &[u8], frame: &[u8], durability: Durability, full: &mut [u8]) -> Option<usize> {
+    let (short, block) = short_frames::split(frame)?;
+    let (envelope, header) = short_frames::events::read(&Envelope::read(base)?.0, short);
+    Some(envelope.write(durability, full, |body| {
+        body[..header.len()].copy_from_slice(&header);
+        body[header.len()..frame.len()].copy_from_slice(block);
+        frame.len()
+    }))
 }
 
 impl NodeChecker {
@@ -54,8 +67,13 @@ impl NodeChecker {
 
     /// Checks a message that the node sends to a client.
     pub fn on_sent(&mut self, connection: ConnectionId, channel_id: ChannelId, message: &[u8], checker: &mut Checker) {
-        let mut subscriber = 0;
-        for frame in frames(message) {
+        let (mut subscriber, mut base, mut expanded) = (0, &[][..], [0; EVENT_BYTES_MAX]);
+        for sent in frames(message) {
+            let mut frame = sent;
+            match expand_event(base, sent, checker.durability(), &mut expanded) {
+                Some(length) => frame = &expanded[..length],
+                None => base = sent,
+            }
             match MessageHeader::read(frame).map(|header| header.template) {
                 Some(copy_to_codec::SBE_TEMPLATE_ID) => subscriber = subscriber_of(frame),
                 Some(resend_codec::SBE_TEMPLATE_ID) => _ = self.resending.insert(connection),

@@ -8,6 +8,7 @@ use client::link::Link;
 use client::transport::{Connection, Endpoint, Status, Traffic, Transport};
 use sequencer::client::FrameOutput;
 use sequencer::egress::outbox::Outbox;
+use sequencer::log::frame::CommandFields;
 use sequencer::node::responses::FlushState;
 use std::cell::RefCell;
 use std::collections::VecDeque;
@@ -86,6 +87,10 @@ impl FrameOutput for SimulatedConnection {
     fn push(&mut self, bytes_max: usize, write: impl FnOnce(&mut [u8]) -> usize) {
         self.outbox.push(bytes_max, write);
     }
+
+    fn push_command(&mut self, fields: &CommandFields, body: &[u8]) {
+        self.outbox.push_command(fields, body);
+    }
 }
 
 impl Connection for SimulatedConnection {
@@ -97,6 +102,10 @@ impl Connection for SimulatedConnection {
 
     fn response_stream(&self) -> (&str, i32) {
         (&self.channel, 1)
+    }
+
+    fn allow_short_frames(&mut self, is_allowed: bool) {
+        self.outbox.allows_short_frames = is_allowed;
     }
 
     fn end_message(&mut self) {

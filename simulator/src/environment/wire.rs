@@ -11,6 +11,7 @@ use client::transport::{Endpoint, Status};
 use messages::refusal_reason::RefusalReason;
 use sequencer::client::egress_frames::{EgressFrame, frames};
 use sequencer::log::frame::{CommandFrame, aligned};
+use sequencer::short_frames::commands::expand;
 use std::cell::RefCell;
 use std::rc::Rc;
 
@@ -53,6 +54,8 @@ pub struct Wire {
     pub recorders: Vec<(Outage, i64)>,
     /// True if a corrupted message breaks its connection, as with TLS.
     pub detects_corruption: bool,
+    /// Buffer for a message with its short commands expanded.
+    expanded: Vec<u8>,
 }
 
 impl Wire {
@@ -71,6 +74,7 @@ impl Wire {
             stalled_until_ns: 0,
             recorders: vec![(Outage::Absent, 0); recorders],
             detects_corruption: false,
+            expanded: Vec::new(),
         }
     }
 
@@ -159,7 +163,9 @@ impl Wire {
             let (socket, is_open) = (&mut *shared.borrow_mut(), Rc::strong_count(shared) > 1);
             let is_blocked = self.is_blocked(socket.endpoint, context.now_ns);
             if !is_blocked {
-                socket.outbound.iter().flat_map(|message| commands(message)).for_each(|it| on_command(&it, context));
+                for message in &socket.outbound {
+                    commands(expand(message, &mut self.expanded)).for_each(|it| on_command(&it, context));
+                }
                 match socket.endpoint {
                     Endpoint::Member(node) => self.carry_to_node(node, socket, remote, context),
                     Endpoint::FallbackNode => self.carry_to_node(0, socket, remote, context),

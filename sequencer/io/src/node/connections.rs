@@ -15,10 +15,12 @@ use aeron_io::sys::{
     aeron_async_add_exclusive_publication_t, aeron_errcode, aeron_is_closed, aeron_t,
 };
 use aeron_tls::tunnel::BROKEN;
+use messages::durability::Durability;
 use messages::logon_codec::LogonDecoder;
 use messages::refusal_reason::RefusalReason;
 use sequencer::client::FrameOutput;
 use sequencer::egress::Outboxes;
+use sequencer::egress::envelope::Envelope;
 use sequencer::egress::long_frame::{LongFrame, PendingEvent};
 use sequencer::ingress::credentials::{Credential, CredentialRules, SealedCredentials};
 use sequencer::ingress::intake::ConnectionId;
@@ -214,6 +216,7 @@ impl Connections {
             correlation_id: 0,
             is_supported_version: true,
             schema_version: 0,
+            reads_short_frames: false,
             redirect: None,
         };
         self.refused += u64::from(!self.request_if_allowed(id, &request));
@@ -369,6 +372,7 @@ impl Connections {
         request: &StreamRequest,
     ) {
         outbox.set_schema_version(request.schema_version);
+        outbox.allow_short_frames(request.reads_short_frames);
         self.nonce_count += 1;
         let seed = Sha256::new_with_prefix(self.nonce_seed);
         let nonce: [u8; 32] = seed.chain_update(self.nonce_count.to_le_bytes()).finalize().into();
@@ -479,6 +483,19 @@ impl Outboxes for Connections {
     fn push(&mut self, connection: ConnectionId, bytes_max: usize, write: impl FnOnce(&mut [u8]) -> usize) -> bool {
         let Some(outbox) = self.outbox(connection) else { return false };
         outbox.push(bytes_max, write);
+        true
+    }
+
+    #[inline(always)]
+    fn push_engine_event(
+        &mut self,
+        connection: ConnectionId,
+        envelope: &Envelope,
+        durability: Durability,
+        write: impl FnOnce(&mut [u8]) -> usize,
+    ) -> bool {
+        let Some(outbox) = self.outbox(connection) else { return false };
+        outbox.push_engine_event(envelope, durability, write);
         true
     }
 

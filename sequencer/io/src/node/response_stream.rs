@@ -19,6 +19,8 @@ pub struct StreamRequest {
     pub is_supported_version: bool,
     /// The client's schema version.
     pub schema_version: u16,
+    /// True if the client has requested short events.
+    pub reads_short_frames: bool,
     /// Set if this member is not the leader: the leader's id, or 0 if that is unknown.
     pub redirect: Option<u64>,
 }
@@ -26,9 +28,25 @@ pub struct StreamRequest {
 impl StreamRequest {
     /// Returns `None` if the channel contains a NUL.
     pub fn new(connect: &Connect) -> Option<Self> {
-        let Connect { stream_id, correlation_id, is_supported_version, schema_version, redirect, .. } = *connect;
+        let Connect {
+            stream_id,
+            correlation_id,
+            is_supported_version,
+            schema_version,
+            reads_short_frames,
+            redirect,
+            ..
+        } = *connect;
         let channel = CString::new(connect.channel).ok()?;
-        Some(Self { channel, stream_id, correlation_id, is_supported_version, schema_version, redirect })
+        Some(Self {
+            channel,
+            stream_id,
+            correlation_id,
+            is_supported_version,
+            schema_version,
+            reads_short_frames,
+            redirect,
+        })
     }
 
     /// Returns true if both requests name the same channel and stream id.
