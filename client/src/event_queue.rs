@@ -318,7 +318,7 @@ pub(crate) struct Sink<'a> {
 }
 
 impl RowSink for Sink<'_> {
-    #[inline]
+    #[inline(always)]
     fn next_row(&mut self) -> &mut EventRow {
         if !std::mem::replace(&mut self.has_uncommitted, true) {
             self.queue.front.entries.push_back((EventRow::default(), self.queue.front.end));
@@ -326,7 +326,7 @@ impl RowSink for Sink<'_> {
         &mut self.queue.front.entries.back_mut().expect("there is an uncommitted entry").0
     }
 
-    #[inline]
+    #[inline(always)]
     fn commit(&mut self) {
         self.has_uncommitted = false;
         let EventQueue { front, reservations, outcomes, batches, .. } = &mut *self.queue;
@@ -343,6 +343,7 @@ impl RowSink for Sink<'_> {
 
 impl Sink<'_> {
     /// Commits a row that a call or a batch may wait for, whose outcome may be kept, or that may belong behind a gap.
+    #[inline(never)]
     fn route(&mut self, is_numbered: bool) {
         let EventQueue { front, held, reservations, outcomes, batches, .. } = &mut *self.queue;
         let (row, _) = front.entries.back_mut().expect("a row is written before it is committed");

@@ -209,8 +209,11 @@ impl Intake {
         if let (Some(overlay), Some(Session { next_number, .. })) =
             (self.overlays.get_mut(session), sessions.get(session))
         {
-            let count = next_number.saturating_sub(overlay.first_unexecuted()).min(overlay.crcs.len() as u64);
-            overlay.crcs.drain(..count as usize);
+            if *next_number >= overlay.next_number {
+                overlay.crcs.clear();
+            } else {
+                overlay.crcs.drain(..next_number.saturating_sub(overlay.first_unexecuted()) as usize);
+            }
         }
     }
 

@@ -40,7 +40,9 @@ impl Sequencer {
                 _ => execute_any(rest, replica, egress)?,
             };
             if session != sender {
-                intake.prune_executed(sender, replica.sessions()); // once per run of commands from the same session
+                if sender != 0 {
+                    intake.prune_executed(sender, replica.sessions()); // once per run of one session's commands
+                }
                 sender = session;
             }
             positions.executed = replica.position().seq;

@@ -89,7 +89,7 @@ impl Default for User {
 /// Returns true if these roles allow a command of this template. Order entry and session settings need the trade role,
 /// venue administration the administer role, and transfers the treasury role. Logoffs and queries need none, and the
 /// engine rejects templates unknown to this logic version. [`crate::replica::drop_copy`] checks drop copies itself.
-#[inline]
+#[inline(always)]
 pub fn is_allowed(roles: Roles, template: u16, logic_version: u32) -> bool {
     match template {
         new_order_codec::SBE_TEMPLATE_ID..=drop_copy_codec::SBE_TEMPLATE_ID => roles.get_trade(),
