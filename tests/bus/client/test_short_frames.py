@@ -129,7 +129,7 @@ def test_both_releases_clients_get_the_same_events_from_a_node(tmp_path: Path, r
             settings = {"tls_ca_file": str(tls.ca), "key_file": str(node.key_file)}
         else:
             start(stack, release, node := small_node(tmp_path / "journal"))
-            start(stack, route.split()[0], gateway := GatewayProcess(node.aeron_dir, protocol="grpc"))
+            start(stack, route.removesuffix(" gateway"), gateway := GatewayProcess(node.aeron_dir, protocol="grpc"))
             settings = {"fallback": f"127.0.0.1:{gateway.port}"}
         node.administer(instrument())
         config = json.dumps({"aeron_dir": node.aeron_dir, "ingress": udp, "timeout_s": TIMEOUT_S, **settings})
