@@ -64,7 +64,7 @@ fn the_only_client_causes_ever_fewer_elections_if_it_never_reaches_the_leader() 
 #[test]
 fn the_only_client_causes_no_election_if_all_its_paths_lose_large_packets() {
     let mut scenario = with_clients(3, 1);
-    scenario.world.link(0).wire.message_bytes_max = 300;
+    scenario.world.link(0).wire.message_bytes_max = 250;
     for instrument in 1..20 {
         scenario.world.link(0).link.push_body(0, &define_instrument(instrument)).unwrap();
     }
@@ -278,6 +278,7 @@ fn salvaged_blocks_replace_the_uncommitted_end_of_a_former_leader() {
         scenario.expect_successor(former, 2 * FAILOVER);
         (0..3).for_each(|_| until_commit(&mut scenario));
         let (term, index) = scenario.cluster().checker.durable_end(former);
+        scenario.until(FAILOVER, |scenario| scenario.committed() >= index);
         assert!(scenario.cluster().checker.end_at(index).term > term, "seed {seed}");
         [corrupt, other].into_iter().for_each(|member| scenario.inject(Fault::Crash, member, FOR_EVER));
         corrupt_block(&mut scenario, corrupt, shared);
