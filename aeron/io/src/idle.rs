@@ -67,6 +67,12 @@ impl IdleStrategy {
         self.first_idle_cycle = if self.hot { 0 } else { SPINS + YIELDS };
     }
 
+    /// Skips the spins, but not the yields. This suits a loop whose responses wait for a disk: a spin saves nothing
+    /// beside that, and delays a receiver that was woken on this core.
+    pub fn yield_at_once(&mut self) {
+        self.first_idle_cycle = SPINS;
+    }
+
     /// Ends a duty cycle: resets the backoff if there was `work`, and idles otherwise.
     #[inline]
     pub fn after(&mut self, work: usize) {

@@ -107,7 +107,7 @@ impl MemberDuty<'_> {
     }
 
     fn until_due_ns(&self, now: Now) -> i64 {
-        self.agent.member.until_due_ns(now).min(self.disk.due_ns() - now.steady_ns).min(PARK_MAX_NS)
+        self.agent.member.until_due_ns(now).min(PARK_MAX_NS)
     }
 
     fn must_poll(&mut self) -> bool {
@@ -127,7 +127,8 @@ fn run_cycles(duty: &mut OnDuty<MemberDuty>, files: &WalFiles) -> Result<Infalli
             duty.disk.written_inline(record, written).map_err(|error| Err(wal_error(error)))?;
             relieved?; // second, so that no other exit hides a failed flush
         } else if work == 0 && is_parking {
-            let (until_due_ns, must_poll) = (duty.until_due_ns(now), duty.must_poll());
+            let until_due_ns = duty.until_due_ns(now).min(duty.disk.due_ns() - now.steady_ns);
+            let must_poll = duty.must_poll();
             duty.agent.idle.park(until_due_ns, must_poll);
             duty.housekeeping_ns = steady_ns() + HOUSEKEEPING_INTERVAL_NS;
         } else {

@@ -128,8 +128,11 @@ fn build(config: &NodeConfig, term: u64, mut replica: Replica) -> Result<Node, E
     if !matches!(durability, Durability::Relaxed | Durability::Fsync) {
         return Err(Error::new(Code::InvalidArgument, "a single node's durability must be relaxed or fsync"));
     }
-    let NodeParts { sequencer: sequencer_config, assigned, users, connections, ingress, counters, idle, unparker } =
+    let NodeParts { sequencer: sequencer_config, assigned, users, connections, ingress, counters, mut idle, unparker } =
         config.parts(&mut replica)?;
+    if durability == Durability::Fsync {
+        idle.strategy.yield_at_once();
+    }
     let handoff = JournalHandoff::new(durability, unparker, config.broadcast(replica.log_position().index));
     let clock = Clock::start(replica.position().time_ns);
     let mut sequencer = Sequencer::in_term(sequencer_config, replica, clock.now_ns(), term);
