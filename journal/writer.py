@@ -65,9 +65,9 @@ SEGMENT_ALIGN_BYTES = 64 << 10
 SPARES = 2
 BATCHES_PER_SEGMENT = 8
 """A commit of several blocks takes at most 1/BATCHES_PER_SEGMENT of the smallest segment."""
-WAL_BYTES, WALS_PER_SEGMENT = 4 << 20, 4
-"""Size of a single node's WAL, capped at 1/WALS_PER_SEGMENT of a segment. It is small because each start fills it
-with zeros.
+WAL_BYTES, WALS_PER_SEGMENT = 16 << 20, 4
+"""Size of a single node's WAL, capped at 1/WALS_PER_SEGMENT of a segment. Each start fills it with zeros. At this
+size a checkpoint, whose flushes delay a few commits, comes once per thousand of them.
 """
 _FIRST_SPARE_TIMEOUT_S = 10.0
 _READ_ONLY = (errno.EROFS, errno.EACCES, errno.EPERM)

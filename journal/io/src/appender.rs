@@ -12,6 +12,8 @@ use std::time::Duration;
 
 /// A checkpoint is requested when this much of the ring is in use. Appends continue until it is three quarters full.
 const CHECKPOINT_PERCENT: u64 = 25;
+/// A larger block goes directly to a segment: writing it twice costs large messages a quarter of their throughput.
+const STORED_BYTES_MAX: usize = 512 * 1024;
 
 /// Appends blocks in one thread, while another may checkpoint them.
 pub struct Appender {
@@ -60,7 +62,7 @@ impl Appender {
     }
 
     /// Writes and flushes a block in its stored form; `block_bytes` is its unpacked size. Returns false if it does not
-    /// continue the log, is too large for a record, or needs a checkpoint first.
+    /// continue the log, is too large, or needs a checkpoint first.
     pub fn append(&self, stored: &[u8], block_bytes: usize) -> io::Result<bool> {
         let state = &mut *lock(&self.state);
         self.finish_pending(state)?;
@@ -69,7 +71,9 @@ impl Appender {
         let has_slot = |end: &LogEnd| end.index <= checkpointed + PUBLISHED_BLOCKS_MAX;
         let Some(end) = state.end.after(stored).filter(has_slot) else { return Ok(false) };
         let hard_state = HardState { term: end.term, commit: end.index, ..HardState::default() };
-        if !state.ring.append(hard_state, end.index, [stored].into_iter(), &mut state.record) {
+        if stored.len() > STORED_BYTES_MAX
+            || !state.ring.append(hard_state, end.index, [stored].into_iter(), &mut state.record)
+        {
             return Ok(false);
         }
         state.pending = Some(Step::Write);
