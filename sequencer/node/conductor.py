@@ -1,7 +1,8 @@
 """The node's conductor: recovers the log from the journal, then starts and stops the threads that continue it.
 
 main thread          starts and stops everything, and otherwise sleeps
-agent thread         native: receives, stamps and executes commands, and sends responses
+agent thread         native: receives, stamps and executes commands, and sends responses; appends small blocks itself
+relief thread        native: does the rest of that while the agent waits for the disk
 journal thread       appends blocks to the write-ahead log natively; if one does not fit, commits it to LMDB from
                      Python, which releases the GIL while it waits for the disk
 checkpoint thread    moves blocks from the write-ahead log to segments, in batches
