@@ -145,10 +145,13 @@ def prepare_flow(client: Client, resting: int) -> CyclicFlow:
 
 
 def wait_prepared(journal: Path) -> None:
-    """Wait until the node has preallocated its segments, so that startup work is not measured. Then flush its file
-    system, because the write-back of other files can delay a commit by up to several hundred milliseconds.
-    """
+    """Wait until the node has preallocated its segments, so that startup work is not measured."""
     deadline_s = time.monotonic() + PREPARED_WITHIN_S
     while len(scan(journal).spares) < SPARES and time.monotonic() < deadline_s:
         time.sleep(0.05)
-    subprocess.run(["sync", "--file-system", journal], check=True)
+    flush_file_system(journal)
+
+
+def flush_file_system(path: Path) -> None:
+    """Flush before a measurement: the write-back of other files can delay a commit by hundreds of milliseconds."""
+    subprocess.run(["sync", "--file-system", path], check=True)

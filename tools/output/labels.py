@@ -361,6 +361,7 @@ LABELS = {
     "nodes": Label("members"),
     "client_transport": Label("transport of the client"),
     "followers_caught_up_s": Label("followers caught up after the load in", "s"),
+    "embedded_driver_rtt_us": Label("with a driver in the client: round trip, {}", "µs"),
     "client_idle_for_rtt": Label("best client idle mode for round trips"),
     "one_node.client_idle_for_rtt": Label("one node: best client idle mode"),
     "one_node.durability": Label("one node: durability"),

@@ -42,6 +42,7 @@ def test_the_benchmark_measures_and_plots_each_rate(transport: str, nodes: int, 
     result = json.loads(run_command("bench", "path", *options, *rates, "--json"))
     assert (result["client_transport"], result["nodes"]) == (transport, nodes)
     assert min(result["orders_per_second"], result["rtt_us"]["p50"]) > 0
+    assert ("rtt_over_one_node" in result, "embedded_driver_rtt_us" in result) == (nodes > 1, transport == "udp")
     assert list(result["open_loop"]["p999_us"]) == ["100", "20000000"]
     assert not result["open_loop"]["sustained"]["20000000"]
     assert [label for label, *_ in field_rows(result) if "_" in label] == [], "fields without a label"

@@ -175,7 +175,7 @@ def check_combinations(settings: PathSettings, *, has_durability: bool, has_paus
 
 
 @click.command("path", short_help="Measure order throughput and round trips through a node.")
-@nodes_option("Measure a cluster of this size; over IPC also a single node, for comparison.")
+@nodes_option("Measure a cluster of this size, and a single node for comparison.")
 @durability_option(show_default="fsync; with --pause both")
 @option(
     "--transport",

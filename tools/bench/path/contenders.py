@@ -185,18 +185,27 @@ def measure_closed_loop(
 
     `after_round(seconds)` runs after each latency round, to interleave a baseline.
     """
-    window, seconds, senders = settings.window, settings.seconds, contender.senders()
+    window, seconds = settings.window, settings.seconds
     early_periods = max(JIT_PERIODS, math.ceil(JIT_S * settings.nodes / seconds)) if settings.with_peer else 0
     periods = [contender.load(window, seconds) for _ in range(early_periods)]
     contender.load(1, seconds / 2 if periods else WARM_UP_S)  # lets journals and followers catch up
+    rtt_us, idle_for_rtt = measure_round_trips(contender, seconds / 2, after_round)
+    periods.append(contender.load(window, seconds))
+    return ClosedLoop(max(periods, key=lambda period: period.per_second), rtt_us, idle_for_rtt)
+
+
+def measure_round_trips(
+    contender: Contender, seconds: float, after_round: Callable[[float], None] = lambda _: None
+) -> tuple[dict[str, float], str]:
+    """Send single orders for `seconds` with each idle strategy. Return the best percentiles, and their strategy."""
+    senders = contender.senders()
     trips_ns: dict[str, list[np.ndarray]] = {idle: [] for idle in senders}
-    rounds = math.ceil(seconds / 2 / ROUND_S)
-    round_s = seconds / 2 / rounds
+    rounds = math.ceil(seconds / ROUND_S)
+    round_s = seconds / rounds
     for _ in range(rounds):
         for idle, send in senders.items():
             trips_ns[idle].append(send(1, round_s, None).latencies_ns.copy())  # a view would keep the whole buffer
         after_round(round_s)
-    periods.append(contender.load(window, seconds))
     rtt_us = {idle: percentiles_us(np.concatenate(each)) for idle, each in trips_ns.items()}
     idle_for_rtt = min(rtt_us, key=lambda idle: rtt_us[idle]["p50"])
-    return ClosedLoop(max(periods, key=lambda period: period.per_second), rtt_us[idle_for_rtt], idle_for_rtt)
+    return rtt_us[idle_for_rtt], idle_for_rtt

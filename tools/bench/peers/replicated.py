@@ -16,7 +16,7 @@ from typing import Any
 import numpy as np
 
 from seriatim._common.atomic_files import sync_folder
-from seriatim.tools.bench.load import LoadResult
+from seriatim.tools.bench.load import LoadResult, flush_file_system
 from seriatim.tools.bench.peers import PeerUnavailableError
 from seriatim.tools.bench.peers.cluster import JAVA, SYNC_LEVELS, driver_folder, member_list
 from seriatim.venue.runtime.scratch import scratch_folder
@@ -46,6 +46,7 @@ class EchoCluster:
         self.log_bytes = 0
         """The length of a member's recorded log after the last `publish`."""
         self._response()
+        flush_file_system(folder)
 
     def load(self, window: int, seconds: float, rate: int | None = None) -> LoadResult:
         """Send for `seconds`. Returns the most recent latencies or, with a `rate`, a uniform sample of all."""
