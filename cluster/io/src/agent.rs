@@ -19,9 +19,10 @@ use sequencer_io::node::counters::Counters;
 use sequencer_io::node::idle::AgentIdle;
 use sequencer_io::node::ingress::Ingress;
 use sequencer_io::node::notices::WarningThrottle;
-use sequencer_io::node::relief::{Duty, NextCycle, OnDuty, with_relief};
+use sequencer_io::node::relief::{Duty, OnDuty, with_relief};
 use std::convert::Infallible;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::time::Duration;
 
 /// Interval of a busy agent's housekeeping: counters, log events and new connections. It also precedes each park.
 const HOUSEKEEPING_INTERVAL_NS: i64 = 1_000_000;
@@ -77,7 +78,7 @@ struct MemberDuty<'a> {
 impl Duty for MemberDuty<'_> {
     type End = Exit;
 
-    fn relieve(&mut self) -> Result<NextCycle, Exit> {
+    fn relieve(&mut self) -> Result<Duration, Exit> {
         let now = now();
         let (work, until_due_ns, must_poll) = (self.cycle(now, false)?, self.until_due_ns(now), self.must_poll());
         Ok(self.agent.idle.next_cycle(work, until_due_ns, must_poll))
@@ -91,7 +92,7 @@ impl MemberDuty<'_> {
         let mut work = agent.duty_cycle(now, disk, control)?;
         self.is_back_pressured = agent.send_offers();
         agent.transmit_published();
-        disk.end_cycle(now.steady_ns, work);
+        disk.end_cycle(now.steady_ns, work, agent.member.node().is_some());
         if work == 0 && is_parking || now.steady_ns >= self.housekeeping_ns {
             self.housekeeping_ns = now.steady_ns + HOUSEKEEPING_INTERVAL_NS;
             work += agent.housekeeping(now, control).map_err(Err)?;

@@ -14,8 +14,8 @@ use std::time::Duration;
 
 /// Interval between attempts to write to a full disk.
 const FULL_RETRY: Duration = Duration::from_millis(100);
-/// Least time between two wake-ups of the disk thread for the index alone. Recorders and publishers do not wait for the
-/// index, because they get the blocks in memory.
+/// Least time between two wake-ups of a follower's disk thread for the index alone. Recorders and publishers get the
+/// blocks in memory. A leader does not wait, because its clients may read the journal after an ack.
 const INDEX_INTERVAL_NS: i64 = 4_000_000;
 
 enum Request {
@@ -74,9 +74,9 @@ impl Disk<'_> {
     /// Has the published blocks entered in the index file. Call it after a duty cycle, so that the disk thread does not
     /// take a core while responses wait.
     #[inline]
-    pub fn end_cycle(&mut self, steady_ns: i64, work: usize) {
+    pub fn end_cycle(&mut self, steady_ns: i64, work: usize, is_leader: bool) {
         self.work += work;
-        if steady_ns >= self.due_ns() {
+        if is_leader || steady_ns >= self.due_ns() {
             self.index_ns = steady_ns + INDEX_INTERVAL_NS;
             self.write_index();
         }

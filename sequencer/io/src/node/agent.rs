@@ -6,12 +6,13 @@ use super::handoff::{CommitTracker, JournalHandoff};
 use super::idle::AgentIdle;
 use super::ingress::Ingress;
 use super::notices::WarningThrottle;
-use super::relief::{Duty, NextCycle, OnDuty, with_relief};
+use super::relief::{Duty, OnDuty, with_relief};
 use super::statistics::CommandStatistics;
 use crate::clock::Clock;
 use crate::error::Error;
 use sequencer::node::responses::FlushState;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::time::Duration;
 
 /// Interval of a busy agent's housekeeping: counters and new connections. It also precedes each park.
 const HOUSEKEEPING_INTERVAL_NS: i64 = 1_000_000;
@@ -50,7 +51,7 @@ struct NodeDuty<'a> {
 impl Duty for NodeDuty<'_> {
     type End = Error;
 
-    fn relieve(&mut self) -> Result<NextCycle, Error> {
+    fn relieve(&mut self) -> Result<Duration, Error> {
         let work = self.agent.duty_cycle(self.handoff)?;
         let Agent { node, idle, clock, .. } = self.agent;
         let until_due_ns = node.due_ns().saturating_sub(clock.now_ns()).min(DETAILS_INTERVAL_NS);

@@ -1,6 +1,5 @@
 //! The idle strategy of a node's or member's agent: one park until its next deadline, unless it must poll.
 
-use super::relief::NextCycle;
 use aeron_io::idle::IdleStrategy;
 use aeron_io::images::Images;
 use std::time::Duration;
@@ -21,12 +20,12 @@ impl AgentIdle {
     }
 
     /// Like [`AgentIdle::park`], but only returns the timeout, for the relief thread.
-    pub fn next_cycle(&mut self, work: usize, until_due_ns: i64, must_poll: bool) -> NextCycle {
+    pub fn next_cycle(&mut self, work: usize, until_due_ns: i64, must_poll: bool) -> Duration {
         let limit = if work > 0 { Duration::ZERO } else { self.images.park_limit() };
         if limit == Duration::MAX && until_due_ns > 0 && !must_poll {
-            NextCycle::Timer(Duration::from_nanos(until_due_ns as u64))
+            Duration::from_nanos(until_due_ns as u64)
         } else {
-            NextCycle::Poll(limit.min(self.poll_max))
+            limit.min(self.poll_max)
         }
     }
 

@@ -12,44 +12,39 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// The default for the agent's thread, which Python starts.
 const STACK_BYTES: usize = 8 << 20;
-
-/// The time until the next duty cycle, unless a sender comes first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum NextCycle {
-    /// Work remains, or something must be polled.
-    Poll(Duration),
-    /// A timer. A relief thread that is parked until a later one is not woken for it.
-    Timer(Duration),
-}
+/// The delay of a deadline for which the relief thread is not woken early.
+const SLACK: Duration = Duration::from_micros(100);
 
 /// The work of an agent, which either thread may do.
 pub trait Duty: Send {
     /// The reason for which no further cycle may run.
     type End: Send;
-    /// Runs one duty cycle, without blocking.
-    fn relieve(&mut self) -> Result<NextCycle, Self::End>;
+    /// Runs one duty cycle, without blocking. Returns the time until the next, unless a sender comes first.
+    fn relieve(&mut self) -> Result<Duration, Self::End>;
 }
 
 struct State<D: Duty> {
     duty: D,
     has_ended: bool,
+    /// The end of the relief thread's last park.
+    parked_until: Instant,
     /// The end or the panic of a cycle, until the agent's call returns.
     end: Option<thread::Result<D::End>>,
 }
 
 impl<D: Duty> State<D> {
-    fn cycle(&mut self) -> NextCycle {
+    fn cycle(&mut self) -> Duration {
         self.end = match catch_unwind(AssertUnwindSafe(|| self.duty.relieve())) {
             Ok(Ok(next)) => return next,
             Ok(Err(end)) => Some(Ok(end)),
             Err(panic) => Some(Err(panic)),
         };
         self.has_ended = true;
-        NextCycle::Poll(Duration::ZERO)
+        Duration::ZERO
     }
 }
 
@@ -74,11 +69,9 @@ impl<D: Duty> Shared<'_, D> {
                     return;
                 }
                 self.word.announce_blocked();
-                timeout = match self.is_blocked.load(Ordering::Relaxed).then(|| state.cycle()) {
-                    Some(NextCycle::Poll(timeout) | NextCycle::Timer(timeout)) => timeout,
-                    None => POLL_MAX,
-                };
+                timeout = if self.is_blocked.load(Ordering::Relaxed) { state.cycle() } else { POLL_MAX };
             }
+            state.parked_until = Instant::now() + timeout;
             drop(state);
             self.word.park_relief(timeout);
         }
@@ -98,8 +91,11 @@ impl<D: Duty> OnDuty<'_, D> {
         let Shared { is_blocked, word, .. } = self.shared;
         is_blocked.store(true, Ordering::Relaxed);
         word.announce_blocked();
-        let next = self.state.take().map(|mut state| state.cycle()); // an earlier sender saw no announcement
-        if let Some(NextCycle::Poll(_)) = next {
+        let needs_relief = self.state.take().is_some_and(|mut state| {
+            let timeout = state.cycle(); // an earlier sender saw no announcement
+            Instant::now() + timeout + SLACK < state.parked_until
+        });
+        if needs_relief {
             word.unpark();
         }
         call();
@@ -143,7 +139,7 @@ pub fn with_relief<D: Duty, R>(
     core: Option<usize>,
     run: impl FnOnce(&mut OnDuty<D>) -> Result<R, Error>,
 ) -> Result<R, Error> {
-    let state = Mutex::new(State { duty, has_ended: false, end: None });
+    let state = Mutex::new(State { duty, has_ended: false, parked_until: Instant::now(), end: None });
     let shared = Shared { state, is_blocked: AtomicBool::default(), word };
     thread::scope(|scope| {
         let mut on_duty = OnDuty { shared: &shared, state: Some(shared.lock()) };
@@ -176,14 +172,14 @@ mod tests {
     use std::sync::mpsc::channel;
 
     const TIMEOUT: Duration = Duration::from_secs(20);
-    const NEVER: NextCycle = NextCycle::Timer(Duration::from_secs(60));
+    const NEVER: Duration = Duration::from_secs(60);
 
     struct Cycles<F>(F);
 
-    impl<F: FnMut() -> Result<NextCycle, u32> + Send> Duty for Cycles<F> {
+    impl<F: FnMut() -> Result<Duration, u32> + Send> Duty for Cycles<F> {
         type End = u32;
 
-        fn relieve(&mut self) -> Result<NextCycle, u32> {
+        fn relieve(&mut self) -> Result<Duration, u32> {
             self.0()
         }
     }
@@ -191,7 +187,7 @@ mod tests {
     /// Makes `count` blocking calls, unless a cycle ends them.
     fn run(
         count: u32,
-        cycle: impl FnMut() -> Result<NextCycle, u32> + Send,
+        cycle: impl FnMut() -> Result<Duration, u32> + Send,
         mut call: impl FnMut(u32, &Unparker),
     ) -> Result<(), u32> {
         let parker = Parker::new(std::ptr::null());
@@ -221,8 +217,8 @@ mod tests {
 
     #[test]
     fn timers_and_remaining_work_need_no_sender() {
-        let timer = NextCycle::Timer(Duration::from_micros(100));
-        for (of_agent, of_relief) in [(timer, timer), (NextCycle::Poll(Duration::ZERO), NEVER)] {
+        let timer = Duration::from_micros(100);
+        for (of_agent, of_relief) in [(timer, timer), (timer, NEVER), (Duration::ZERO, NEVER)] {
             let (agent, (ran, runs), mut is_awaited) = (thread::current().id(), channel(), false);
             let cycle = move || {
                 let is_agent = thread::current().id() == agent;
@@ -243,7 +239,7 @@ mod tests {
                 count += 1;
                 ran.send(()).unwrap();
                 assert!(count < last || !panics);
-                if count < last { Ok(NextCycle::Poll(Duration::ZERO)) } else { Err(count) }
+                if count < last { Ok(Duration::ZERO) } else { Err(count) }
             };
             let call = |_, _: &Unparker| (0..last).for_each(|_| runs.recv_timeout(TIMEOUT).unwrap());
             let result = catch_unwind(AssertUnwindSafe(|| run(2, cycle, call)));
