@@ -287,3 +287,12 @@ def test_the_appender_of_a_closed_writer_raises(folder: Path):
     assert appender is not None
     with pytest.raises(SeriatimError, match="is closed"):
         appender.request_checkpoint()
+
+
+@pytest.mark.parametrize(("messages", "checkpointed"), [(17, 0), (18, 1)])
+def test_a_block_over_512_kib_is_written_only_once_even_if_a_record_could_hold_it(
+    folder: Path, messages: int, checkpointed: int
+):
+    with wal_writer(folder, segment_bytes=32 << 20) as writer:
+        fill(writer, 1, **LARGE | {"messages": messages})
+        assert last_checkpointed(folder) == checkpointed
