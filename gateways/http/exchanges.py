@@ -113,6 +113,7 @@ class SocketExchange(Exchange):
                 if self._transport.is_closing():
                     raise ConnectionResetError("the client has disconnected")
                 self._dispatcher.send_text(self.client, message["text"])
+                await asyncio.sleep(0)  # the dispatcher writes it, and so may pause the next
             case "websocket.close":
                 self._respond(403, [], b"")  # unless it was accepted
                 self._dispatcher.send_close(self.client, message.get("code", NORMAL_CLOSURE), message.get("reason", ""))
