@@ -88,6 +88,11 @@ class Connection(asyncio.Protocol):
         if self._exchange is not None:
             self._exchange.on_disconnect()
 
+    def eof_received(self) -> bool:
+        """Keep a half-closed connection open for its responses, which asyncio supports only without TLS."""
+        self._dispatcher.end_input(self._id)
+        return not self._is_encrypted
+
     def pause_writing(self) -> None:
         """Stop serving a client that does not read."""
         self._writable.clear()

@@ -217,6 +217,10 @@ impl Dispatcher {
         update(this, client, |client, _| client.stream.receive(&data))
     }
 
+    fn end_input(this: PyRefMut<'_, Self>, client: ClientId) -> PyResult<()> {
+        update(this, client, |client, _| client.stream.has_input_ended = true)
+    }
+
     fn pause_writing(this: PyRefMut<'_, Self>, client: ClientId, is_paused: bool) -> PyResult<()> {
         update(this, client, |client, _| client.stream.is_write_paused = is_paused)
     }

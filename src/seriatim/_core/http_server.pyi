@@ -70,6 +70,9 @@ class Dispatcher:
         self, client: int, protocol: object, write: Callable[[bytes], None], is_closing: Callable[[], bool]
     ) -> None: ...
     def receive(self, client: int, data: bytes) -> None: ...
+    def end_input(self, client: int) -> None:
+        """Close the connection once its complete requests have their responses."""
+
     def pause_writing(self, client: int, is_paused: bool) -> None: ...
     def disconnect(self, client: int, is_released: bool) -> None:
         """Record the end of a connection. Until it is released, a WebSocket's remaining messages are processed."""

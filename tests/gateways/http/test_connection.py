@@ -105,6 +105,15 @@ def read_to_end(web: HttpClient, request: str) -> str:
         return b"".join(iter(lambda: client.recv(1 << 16), b"")).decode()
 
 
+@pytest.mark.parametrize("rest", [b"", order("4.57")[:9], order("4.57")[:-1], order("4.57", ORIGIN)[:-1]])
+def test_a_client_that_closes_its_side_gets_the_responses_to_its_complete_requests(web: HttpClient, rest: bytes):
+    with socket.create_connection(("127.0.0.1", web.port), TIMEOUT_S) as client:
+        client.sendall(order("4.55") + order("4.56", ORIGIN) + b"GET /ready HTTP/1.1\r\n\r\n" + rest)
+        client.shutdown(socket.SHUT_WR)
+        responses = b"".join(iter(lambda: client.recv(1 << 16), b"")).decode()
+    assert re.findall(r"HTTP/1.1 (\d+)", responses) == ["201", "201", "200"]
+
+
 CHUNKED = "Transfer-Encoding: chunked\r\n"
 LAST = "GET /ready HTTP/1.1\r\nConnection: close\r\n\r\n"
 
@@ -141,6 +150,7 @@ UPGRADE = "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 1
         (f"GET /ready HTTP/1.1\r\n{CHUNKED}\r\n2;a=b\r\n{{}}\r\n0\r\nX: y\r\n\r\n{LAST}", "200.*200"),
         ("GET /orders?client_order_id=é HTTP/1.1\r\n\r\n", "400"),
         (f"GET /trade HTTP/1.1\r\n{UPGRADE}\r\n", "400"),
+        (f"GET /trade HTTP/1.1\r\n{UPGRADE}Sec-WebSocket-Key: {'!' * 22}==\r\n\r\n", "400"),
         (f"GET /nothing HTTP/1.1\r\n{UPGRADE}Sec-WebSocket-Key: {'A' * 22}==\r\n\r\n", "403"),
         (f"GET /stream?after=x HTTP/1.1\r\n{UPGRADE}Sec-WebSocket-Key: {'A' * 22}==\r\n\r\n", "403"),
         pytest.param("GET /ready HTTP/1.1\r\nX: ".ljust(1 << 16, "x"), "431", id="long head"),

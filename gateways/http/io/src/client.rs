@@ -79,6 +79,8 @@ pub struct Stream {
     pub is_write_paused: bool,
     /// True once the connection has ended, or is about to.
     pub is_closed: bool,
+    /// True once the client has closed its side. Its complete requests still get their responses.
+    pub has_input_ended: bool,
     is_read_paused: bool,
     input: Vec<u8>,
     consumed: usize,
@@ -160,6 +162,9 @@ impl Client {
         match &mut self.socket {
             Some(socket) => socket.advance(&mut self.stream, entry, context),
             None => self.http.advance(&mut self.stream, entry, context),
+        }
+        if self.stream.has_input_ended && (self.socket.is_some() || self.http.needs_input(&self.stream)) {
+            self.stream.close();
         }
         self.stream.control_flow();
     }

@@ -68,6 +68,10 @@ impl HttpClient {
         if matches!(self.stage, Stage::Head) || !self.decoder.is_complete() { now_ns - self.since_ns } else { 0 }
     }
 
+    pub(super) fn needs_input(&self, stream: &Stream) -> bool {
+        matches!(self.stage, Stage::Head) && !stream.is_write_paused || !self.decoder.is_complete()
+    }
+
     pub(super) fn advance(&mut self, stream: &mut Stream, entry: &mut dyn OrderEntry, context: &Context) {
         if !stream.input().is_empty() && take(&mut self.is_idle) {
             self.since_ns = context.now_ns;
@@ -216,7 +220,10 @@ impl HttpClient {
         let head = &self.head;
         let is_valid =
             head.method() == b"GET" && head.has_token("sec-websocket-version", "13") && self.decoder.is_complete();
-        head.values("sec-websocket-key").next().filter(|key| is_valid && key.len() == WEBSOCKET_KEY_BYTES)
+        let key = head.values("sec-websocket-key").next()?;
+        let is_base64 =
+            key.strip_suffix(b"==")?.iter().all(|byte| byte.is_ascii_alphanumeric() || b"+/".contains(byte));
+        (is_valid && is_base64 && key.len() == WEBSOCKET_KEY_BYTES).then_some(key)
     }
 
     pub(super) fn switch_protocols(&self, stream: &mut Stream, context: &Context) {
