@@ -29,10 +29,11 @@ from tests.waiting import TIMEOUT_S, wait_for
 PYTHONS = {"old": os.environ.get("SERIATIM_PREVIOUS_PYTHON", ""), "new": sys.executable}
 ORDERS = 2_000
 TRADE = f"""
-import json, sys, numpy
+import json, sys, numpy, structlog
 from seriatim import Client
 from seriatim.config import ClientConfig
 from seriatim.engine import NewOrder, Side, command_row
+structlog.configure(logger_factory=structlog.PrintLoggerFactory(sys.stderr))
 with Client(ClientConfig(**json.loads(sys.argv[1]))) as client:
     orders = [NewOrder(n, 1, Side.BUY if n % 2 else Side.SELL, 1, 1) for n in range(1, {ORDERS + 1})]
     client.send(numpy.concatenate([command_row(0, each) for each in orders]))
@@ -135,4 +136,4 @@ def test_both_releases_clients_get_the_same_events_from_a_node(tmp_path: Path, r
         config = json.dumps({"aeron_dir": node.aeron_dir, "ingress": udp, "timeout_s": TIMEOUT_S, **settings})
         for python in PYTHONS.values():
             output = subprocess.check_output([python, "-I", "-c", TRADE, config], timeout=TIMEOUT_S)
-            assert json.loads(output.splitlines()[-1]) == self_trades(ORDERS)
+            assert json.loads(output) == self_trades(ORDERS)
