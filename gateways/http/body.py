@@ -5,9 +5,9 @@ import time
 
 from starlette.requests import Request
 
+from seriatim._core.http_server import BODY_BYTES_MAX
 from seriatim.gateways.http.errors import HttpError
 
-BYTES_MAX = 1 << 20
 READ_TIMEOUT_S = 10.0
 
 
@@ -31,8 +31,8 @@ class BodyReader:
                     raise HttpError(408, "too_slow", "the client has disconnected")
                 chunks.append(message.get("body", b""))
                 length += len(chunks[-1])
-                if length > BYTES_MAX:
-                    raise HttpError(413, "too_large", f"a request body may have at most {BYTES_MAX:,} bytes")
+                if length > BODY_BYTES_MAX:
+                    raise HttpError(413, "too_large", f"a request body may have at most {BODY_BYTES_MAX:,} bytes")
                 if not message.get("more_body"):
                     return chunks[0] if len(chunks) == 1 else b"".join(chunks)
         except asyncio.CancelledError:

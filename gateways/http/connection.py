@@ -6,7 +6,7 @@ import asyncio
 import select
 import time
 import traceback
-from collections.abc import Coroutine
+from collections.abc import Callable, Coroutine
 from functools import partial
 from typing import Any, cast
 from urllib.parse import unquote
@@ -23,6 +23,8 @@ log = Log("seriatim.http")
 
 SHUTDOWN_TIMEOUT_S, SHUTDOWN_CHECK_S = 5.0, 0.01
 """Time that the gateway waits at shutdown for requests in progress, and the interval of its checks."""
+LINGER_S = 0.5
+"""Time that it then waits for TLS clients to confirm the close. An idle one does not read, and so never does."""
 
 
 class Connections:
@@ -41,15 +43,26 @@ class Connections:
     async def shut_down(self) -> None:
         """Close the connections, each after its request in progress."""
         self.dispatcher.shut_down()
-        for _ in range(round(SHUTDOWN_TIMEOUT_S / SHUTDOWN_CHECK_S)):
-            if not (self.transports or self._tasks):
-                return
-            await asyncio.sleep(SHUTDOWN_CHECK_S)
-        log.warning("the shutdown has cut off requests in progress", connections=len(self.transports))
+        if await _wait_until(lambda: not self._tasks and all(map(_is_done, self.transports)), SHUTDOWN_TIMEOUT_S):
+            await _wait_until(lambda: not self.transports, LINGER_S)
+        else:
+            log.warning("the shutdown has cut off requests in progress", connections=len(self.transports))
         for transport in list(self.transports):
             transport.abort()
         for task in self._tasks:
             task.cancel()
+
+
+def _is_done(transport: asyncio.Transport) -> bool:
+    return transport.is_closing() and not transport.get_write_buffer_size()
+
+
+async def _wait_until(condition: Callable[[], bool], timeout_s: float) -> bool:
+    for _ in range(round(timeout_s / SHUTDOWN_CHECK_S)):
+        if condition():
+            return True
+        await asyncio.sleep(SHUTDOWN_CHECK_S)
+    return False
 
 
 class Connection(asyncio.Protocol):
@@ -121,7 +134,7 @@ class Connection(asyncio.Protocol):
             "asgi": {"version": "3.0", "spec_version": "2.3"},
             "http_version": version,
             "scheme": ("ws" if is_websocket else "http") + ("s" if self._is_encrypted else ""),
-            "method": method.decode(),
+            "method": "GET" if method == b"HEAD" else method.decode(),  # the dispatcher omits the body
             "root_path": "",
             "path": unquote(path.decode()),
             "raw_path": path,
@@ -185,6 +198,15 @@ class Connection(asyncio.Protocol):
             self._idle_timer = asyncio.get_running_loop().call_later(remaining_s, self._check_idle_timeout)
         else:
             self._transport.close()
+            self._abort_if_stalled(None)
+
+    def _abort_if_stalled(self, last_unsent_bytes: int | None) -> None:
+        """A closing transport waits without a limit for its client to read the rest."""
+        if (unsent_bytes := self._transport.get_write_buffer_size()) == last_unsent_bytes:
+            self._transport.abort()
+        else:
+            loop = asyncio.get_running_loop()
+            self._idle_timer = loop.call_later(self._shared.silence_s, self._abort_if_stalled, unsent_bytes)
 
     def _has_hung_up(self) -> bool:
         """Return True if the client has closed the connection, even if the event loop has not read that far."""

@@ -5,8 +5,7 @@ from abc import ABC, abstractmethod
 
 from starlette.types import Message
 
-from seriatim._core.http_server import Dispatcher
-from seriatim.gateways.http.body import BYTES_MAX
+from seriatim._core.http_server import BODY_BYTES_MAX, Dispatcher
 
 PING_S = 20.0
 """The default interval between pings, which is also the time allowed for a pong."""
@@ -60,7 +59,7 @@ class HttpExchange(Exchange):
 
     def add_body(self, part: bytes, has_more: bool) -> None:
         """Buffer a part of the body. Once that exceeds the limit, the rest is discarded: `BodyReader` refuses it."""
-        if self._body_bytes > BYTES_MAX:
+        if self._body_bytes > BODY_BYTES_MAX:
             return
         if self.inbox.empty():
             self._last_part = {"type": "http.request", "body": bytearray()}

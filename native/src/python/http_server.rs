@@ -24,6 +24,9 @@ use web::trading::batches::{BatchId, ClientId};
 pub mod http_server {
     #[pymodule_export]
     use super::{Dispatcher, Throttle};
+
+    #[pymodule_export]
+    const BODY_BYTES_MAX: usize = web::limits::BODY_BYTES_MAX;
 }
 
 #[pyclass(module = "seriatim._core.http_server")]

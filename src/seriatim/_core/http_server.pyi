@@ -4,7 +4,9 @@ from typing import Any, Self, TypeAlias, final
 from seriatim._core.client import Link
 from seriatim._core.http_orders import OrderCodec, OrderTracker
 
-__all__ = ["Dispatcher", "Throttle"]
+__all__ = ["BODY_BYTES_MAX", "Dispatcher", "Throttle"]
+
+BODY_BYTES_MAX: int
 
 _Route: TypeAlias = tuple[bytes, int]
 """The SHA-256 hash of an API key, and the slot of its session."""

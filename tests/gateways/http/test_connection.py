@@ -4,6 +4,7 @@ import json
 import re
 import select
 import socket
+import ssl
 import time
 import uuid
 from collections.abc import Iterator
@@ -16,7 +17,7 @@ from hypothesis import strategies as st
 
 from tests.gateways.deployment import self_signed
 from tests.gateways.http_venue import KEYS, HttpClient, http_venue
-from tests.waiting import TIMEOUT_S
+from tests.waiting import TIMEOUT_S, wait_for
 
 HEADERS = f"Host: venue\r\nAuthorization: Bearer {KEYS['alice']}\r\n"
 ORIGIN = "Origin: http://127.0.0.1\r\n"
@@ -147,6 +148,8 @@ UPGRADE = "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 1
     [
         (f"\r\nGET http://venue/r%65ady? HTTP/1.1\r\nX:\r\n\r\n{LAST}", "200.*200"),
         (f"HEAD /nothing HTTP/1.1\r\n\r\n{LAST}", "404[^{]*HTTP/1.1 200"),
+        (f"HEAD /ready HTTP/1.1\r\n\r\n{LAST}", "200[^{]*content-length: 14\r\n\r\nHTTP/1.1 200"),
+        (f"GET /trade HTTP/1.1\r\n{UPGRADE.replace('13', '8')}\r\n", "400.*Sec-WebSocket-Version: 13\r\n.*"),
         (f"GET /ready HTTP/1.1\r\n{CHUNKED}\r\n2;a=b\r\n{{}}\r\n0\r\nX: y\r\n\r\n{LAST}", "200.*200"),
         ("GET /orders?client_order_id=é HTTP/1.1\r\n\r\n", "400"),
         (f"GET /trade HTTP/1.1\r\n{UPGRADE}\r\n", "400"),
@@ -209,6 +212,37 @@ def test_a_connection_that_completes_no_tls_handshake_is_closed(tmp_path: Path):
     self_signed(tmp_path, "venue")
     with http_venue(tmp_path, 'silence-s = 1\n[tls]\ncertificate = "venue.pem"\nkey = "venue.key"') as (_, web):
         assert left_open(web.port, {"nothing": (b"", b""), "a record": (b"\x16\x03\x01\x02\x00", b"\x01")}, 20) == []
+
+
+@pytest.mark.system
+def test_a_client_that_never_reads_is_disconnected(tmp_path: Path):
+    def is_reset() -> bool:
+        with suppress(ConnectionError):
+            client.sendall(b"\r\n")
+            return False
+        return True
+
+    with (
+        http_venue(tmp_path, "silence-s = 1") as (_, web),
+        socket.create_connection(("127.0.0.1", web.port), TIMEOUT_S) as client,
+    ):
+        client.sendall(b"GET /page/index.html HTTP/1.1\r\n\r\n" * 3_000)
+        wait_for(is_reset)
+
+
+@pytest.mark.system
+def test_an_idle_tls_client_is_no_request_in_progress(tmp_path: Path):
+    self_signed(tmp_path, "venue")
+    context = ssl.create_default_context(cafile=tmp_path / "venue.pem")
+    context.check_hostname = False
+    with (
+        http_venue(tmp_path, '[tls]\ncertificate = "venue.pem"\nkey = "venue.key"') as (deployment, web),
+        context.wrap_socket(socket.create_connection(("127.0.0.1", web.port), TIMEOUT_S)) as client,
+    ):
+        client.sendall(b"GET /ready HTTP/1.1\r\n\r\n")
+        assert client.recv(1 << 16).startswith(b"HTTP/1.1 200")
+        deployment.gateway.stop()
+        assert "cut off" not in deployment.gateway.log_tail()
 
 
 @pytest.mark.system

@@ -18,7 +18,7 @@ from typing import Any
 import pytest
 from websockets.exceptions import ConnectionClosed
 
-from seriatim.gateways.http.body import BYTES_MAX
+from seriatim._core.http_server import BODY_BYTES_MAX
 from seriatim.gateways.http.server import serve
 from seriatim.gateways.http.settings import read_config
 from seriatim.metrics.counters import counts
@@ -146,11 +146,11 @@ def test_websocket_responses_keep_their_order_across_both_paths(web: HttpClient)
 
 
 def test_a_websocket_message_may_be_fragmented_up_to_the_size_limit(web: HttpClient):
-    text = json.dumps(PLACE).ljust(BYTES_MAX)
+    text = json.dumps(PLACE).ljust(BODY_BYTES_MAX)
     with trading(web) as client:
         client.send([text[:9], text[9:]])
         assert json.loads(client.recv(TIMEOUT_S))["status"] == 201
-        client.socket.sendall(b"\x81\xff" + (BYTES_MAX + 1).to_bytes(8) + bytes(4))
+        client.socket.sendall(b"\x81\xff" + (BODY_BYTES_MAX + 1).to_bytes(8) + bytes(4))
         with pytest.raises(ConnectionClosed, match="1009"):
             client.recv(TIMEOUT_S)
 
@@ -169,6 +169,23 @@ def test_a_shutdown_completes_the_orders_in_progress_and_closes_websockets(http:
             slow.send(body)
             with slow.getresponse() as response:
                 assert (response.status, response.headers["Connection"]) == (201, "close")
+
+
+@pytest.mark.system
+def test_a_shutdown_responds_to_the_websocket_orders_in_flight(tmp_path: Path):
+    with http_venue(tmp_path) as (http, web), trading(web) as client, trading(web) as idle:
+        assert call(client, PLACE)["status"] == 201
+        http.node.pause()
+        client.send(json.dumps(PLACE))
+        assert client.ping().wait(TIMEOUT_S)
+        http.gateway.process.terminate()
+        with pytest.raises(ConnectionClosed, match="1012"):
+            idle.recv(TIMEOUT_S)
+        client.send(json.dumps(PLACE))  # too late
+        http.node.resume()
+        assert json.loads(client.recv(TIMEOUT_S))["status"] == 201
+        with pytest.raises(ConnectionClosed, match="1012"):
+            client.recv(TIMEOUT_S)
 
 
 @pytest.mark.system

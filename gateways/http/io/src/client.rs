@@ -39,12 +39,27 @@ pub trait OrderEntry {
 
 /// Work for the application.
 pub enum Event {
-    /// A request has begun. The flag is true if the rate limits have counted it.
-    Request(Head, bool),
-    /// A part of its body. The flag is true if more follows.
-    Body(Vec<u8>, bool),
-    /// A WebSocket message, which is `None` if it is binary, and the time since its arrival.
-    Message(Option<String>, i64),
+    /// A request has begun.
+    Request {
+        /// Its head.
+        head: Head,
+        /// True if the rate limits have counted it.
+        is_counted: bool,
+    },
+    /// More of its body has arrived.
+    Body {
+        /// The new bytes.
+        part: Vec<u8>,
+        /// False at the end of the body.
+        has_more: bool,
+    },
+    /// A WebSocket message has arrived.
+    Message {
+        /// `None` if it is binary.
+        text: Option<String>,
+        /// The time since its arrival.
+        age_ns: i64,
+    },
     /// The link has not taken all commands of this batch.
     Blocked(BatchId),
     /// A closed WebSocket has no more messages.

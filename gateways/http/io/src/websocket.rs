@@ -10,8 +10,11 @@ use tungstenite::protocol::{Role, WebSocketConfig, WebSocketContext};
 use tungstenite::{Error, Message};
 use web::market::topic::SharedFrame;
 
-/// Maximum size of the handshake request.
-const HEAD_BYTES_MAX: usize = 8 * 1024;
+/// A refused handshake names the supported version (RFC 6455, 4.4).
+pub const VERSION_HEADER: &str = "Sec-WebSocket-Version: 13";
+
+/// Maximum size of a subscriber's handshake request.
+const HANDSHAKE_BYTES_MAX: usize = 8 * 1024;
 /// Maximum size of a client's message: enough for a thousand symbols.
 const MESSAGE_BYTES_MAX: usize = 16 * 1024;
 /// Initial read buffer, which every idle client holds.
@@ -40,7 +43,7 @@ pub struct Handshake {
 pub fn handshake(input: &[u8], is_valid_key: impl Fn(&str) -> bool) -> Option<Handshake> {
     let refused = |length, status, text| Handshake { length, response: refusal(status, text), is_authenticated: None };
     let (length, request) = match Request::try_parse(input) {
-        Ok(None) if input.len() < HEAD_BYTES_MAX => return None,
+        Ok(None) if input.len() < HANDSHAKE_BYTES_MAX => return None,
         Ok(Some(parsed)) => parsed,
         _ => return Some(refused(input.len(), "400 Bad Request", NOT_HTTP)),
     };
@@ -65,7 +68,7 @@ pub fn handshake(input: &[u8], is_valid_key: impl Fn(&str) -> bool) -> Option<Ha
 
 fn refusal(status: &str, text: &str) -> Vec<u8> {
     let head = format!("HTTP/1.1 {status}\r\nConnection: close\r\nContent-Type: application/json");
-    format!("{head}\r\nContent-Length: {}\r\n\r\n{text}", text.len()).into_bytes()
+    format!("{head}\r\n{VERSION_HEADER}\r\nContent-Length: {}\r\n\r\n{text}", text.len()).into_bytes()
 }
 
 /// Encodes an unmasked text frame, as a server sends it.
@@ -209,6 +212,13 @@ mod tests {
         let refused = handshake(REQUEST, |_| false).expect("the request is complete");
         assert_eq!(refused.is_authenticated, None);
         assert!(refused.response.starts_with(b"HTTP/1.1 401 "));
+    }
+
+    #[test]
+    fn the_refusal_of_another_version_names_the_supported_one() {
+        let request = String::from_utf8_lossy(REQUEST).replace("Version: 13", "Version: 8");
+        let refused = handshake(request.as_bytes(), |_| true).expect("the request is complete");
+        assert!(String::from_utf8_lossy(&refused.response).contains("\r\nSec-WebSocket-Version: 13\r\n"));
     }
 
     #[test]

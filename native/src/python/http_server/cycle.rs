@@ -123,13 +123,13 @@ impl Dispatcher {
 fn event_call<'py>(protocol: &Bound<'py, PyAny>, event: Event) -> PyResult<Call<'py>> {
     let py = protocol.py();
     let (name, arguments) = match event {
-        Event::Request(head, is_counted) => {
+        Event::Request { head, is_counted } => {
             let (headers, version) = (Vec::from_iter(head.headers()), if head.is_http_1_1 { "1.1" } else { "1.0" });
             let fields = (head.method(), head.target(), version, headers, head.is_websocket(), is_counted);
             ("on_request", (fields,).into_bound_py_any(py))
         }
-        Event::Body(part, has_more) => ("on_body", (part, has_more).into_bound_py_any(py)),
-        Event::Message(text, age_ns) => ("on_message", (text, age_ns).into_bound_py_any(py)),
+        Event::Body { part, has_more } => ("on_body", (part, has_more).into_bound_py_any(py)),
+        Event::Message { text, age_ns } => ("on_message", (text, age_ns).into_bound_py_any(py)),
         Event::Blocked(batch) => ("on_blocked", (batch,).into_bound_py_any(py)),
         Event::End => ("on_end", ().into_bound_py_any(py)),
         Event::Pause(is_paused) => ("on_pause", (is_paused,).into_bound_py_any(py)),

@@ -1,6 +1,7 @@
 //! A connection's HTTP requests. They are served one at a time, so each sees the effect of those before it.
 
 use super::{Context, Event, OrderEntry, Stream, recycle};
+use crate::websocket::VERSION_HEADER;
 use std::io::Write;
 use std::mem::{replace, take};
 use tungstenite::handshake::derive_accept_key;
@@ -86,6 +87,9 @@ impl HttpClient {
         };
         if !stream.is_closed && !matches!(self.stage, Stage::Responded) {
             write_status(status, context, &mut stream.output);
+            if self.head.is_websocket() {
+                write!(stream.output, "{VERSION_HEADER}\r\n").ok();
+            }
             let headers = "content-type: text/plain; charset=utf-8\r\nconnection: close";
             write!(stream.output, "{headers}\r\ncontent-length: {}\r\n\r\n{text}", text.len()).ok();
         }
@@ -122,7 +126,7 @@ impl HttpClient {
                 None => self.pass_to_application(stream, true),
             },
             Stage::Application if is_complete != was_complete || !self.body.is_empty() => {
-                stream.events.push(Event::Body(take(&mut self.body), !is_complete));
+                stream.events.push(Event::Body { part: take(&mut self.body), has_more: !is_complete });
                 Stage::Application
             }
             Stage::Responded => {
@@ -159,8 +163,8 @@ impl HttpClient {
     }
 
     fn pass_to_application(&mut self, stream: &mut Stream, is_counted: bool) -> Stage {
-        stream.events.push(Event::Request(self.head.clone(), is_counted));
-        stream.events.push(Event::Body(take(&mut self.body), !self.decoder.is_complete()));
+        stream.events.push(Event::Request { head: self.head.clone(), is_counted });
+        stream.events.push(Event::Body { part: take(&mut self.body), has_more: !self.decoder.is_complete() });
         Stage::Application
     }
 

@@ -42,11 +42,12 @@ impl SocketClient {
     }
 
     pub(super) fn advance(&mut self, stream: &mut Stream, entry: &mut dyn OrderEntry, context: &Context) {
-        if context.is_stopping {
+        let Context { is_stopping, now_ns, .. } = *context;
+        if is_stopping && !(self.is_open(stream) && self.has_request_in_progress()) {
             self.close(CloseCode::Restart.into(), "", stream);
             stream.close();
         }
-        while self.process(stream, entry, context.now_ns) || self.decode(stream, context.now_ns) {}
+        while (!is_stopping && self.process(stream, entry, now_ns)) || self.decode(stream, now_ns) {}
         if std::mem::take(&mut self.is_ping_due) && self.is_open(stream) && !self.codec.ping(&mut stream.output) {
             self.close(CloseCode::Error.into(), "keepalive ping timeout", stream);
             stream.close();
@@ -54,6 +55,11 @@ impl SocketClient {
         if !self.is_open(stream) && self.backlog.is_empty() && std::mem::take(&mut self.is_receiving) {
             stream.events.push(Event::End);
         }
+    }
+
+    /// Returns true while the venue or the application has a request of this client.
+    fn has_request_in_progress(&self) -> bool {
+        !self.unanswered.is_empty() || (self.route.is_some() && !self.is_receiving)
     }
 
     /// Decodes one message. Returns false if it has to wait.
@@ -93,7 +99,7 @@ impl SocketClient {
                 self.expect(batch);
                 has_unsent.then_some(Event::Blocked(batch))
             }
-            None => Some(Event::Message(text, now_ns - received_ns)),
+            None => Some(Event::Message { text, age_ns: now_ns - received_ns }),
         };
         self.is_receiving = event.is_none();
         stream.events.extend(event);
