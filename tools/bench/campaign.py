@@ -33,7 +33,7 @@ WINDOW = 200
 WEBSOCKET_LOADS = {"websocket_singles": (1, WINDOW), "websocket_lists": (500, 8)}
 """Orders per message, and messages in flight."""
 WARM_UP_S = 1
-SCRIPT = """
+ORDERS = """
 local orders = {}
 function init()
   local head = {["Content-Type"] = "application/json", ["Authorization"] = "Bearer %s"}
@@ -47,15 +47,17 @@ function request()
   sent = sent + 1
   return orders[sent %% 2 + 1]
 end
+"""
+"""The requests of a wrk script. Each sell trades with the preceding buy, so the book stays small."""
+REPORT = """
 function done(summary, latency)
   local errors = summary.errors
   local lost = errors.connect + errors.read + errors.write + errors.status + errors.timeout
-  io.stderr:write(string.format('{"requests":%%d,"us":%%d,"mean_us":%%.0f,"p50_us":%%d,"p99_us":%%d,"errors":%%d}',
+  io.stderr:write(string.format('{"requests":%d,"us":%d,"mean_us":%.0f,"p50_us":%d,"p99_us":%d,"errors":%d}',
     summary.requests - errors.status, summary.duration,
     latency.mean, latency:percentile(50), latency:percentile(99), lost))
 end
 """
-"""The wrk script. Each sell trades with the preceding buy, so the book stays small."""
 
 
 def measure(seconds: float, folder: Path) -> dict[str, Any]:
@@ -76,9 +78,10 @@ def _over_http(
     venue: SupervisedVenue, node: SupervisedNode, folder: Path, seconds: float, advance_to: Callable[[int], None]
 ) -> dict[str, Any]:
     secret = new_secret()
-    config, script = folder / "http.toml", folder / "orders.lua"
+    config, script, no_op_script = folder / "http.toml", folder / "orders.lua", folder / "no_op.lua"
     config.write_text(f'[key.bench]\nhash = "{hash_of(secret)}"\n')
-    script.write_text(SCRIPT % secret)
+    script.write_text(ORDERS % secret + REPORT)
+    no_op_script.write_text('wrk.path = "/ready"' + REPORT)
     result: dict[str, Any] = {}
     with venue.add_gateway("http", "--config", str(config)) as gateway:
         assert gateway.process is not None
@@ -87,6 +90,7 @@ def _over_http(
         result["one_connection"] = wrk(gateway.port, 1, seconds / 6, script)
         advance_to(1)
         result["ten_connections"] = wrk(gateway.port, CONNECTIONS, seconds / 6, script)
+        result["does_nothing"] = wrk(gateway.port, CONNECTIONS, seconds / 6, no_op_script)
         result |= _over_aeron(node, seconds / 6)
         advance_to(2)
         before_bytes, before_s = resident_bytes(gateway.process.pid), cpu_s(gateway.process.pid)
@@ -96,10 +100,13 @@ def _over_http(
         for name, (list_size, window) in WEBSOCKET_LOADS.items():
             result[name] = load_websocket(gateway.port, secret, seconds / 6, list_size=list_size, window=window)
         advance_to(4)
-    for name, baseline in (("ten_connections", "bus_ten"), ("websocket_singles", "bus_window")):
-        result[name]["part_of_bus"] = round(
-            result[name]["orders_per_second"] / result[baseline]["orders_per_second"], 2
-        )
+
+    def ratio(name: str, baseline: str) -> float:
+        return round(result[name]["orders_per_second"] / result[baseline]["orders_per_second"], 2)
+
+    result["ten_connections"]["part_of_bus"] = ratio("ten_connections", "bus_ten")
+    result["websocket_singles"]["part_of_bus"] = ratio("websocket_singles", "bus_window")
+    result["part_of_doing_nothing"] = ratio("ten_connections", "does_nothing")
     result["memory_mib"] = {"before": before_bytes >> 20, "after": after_bytes >> 20}
     result["processor_us_per_order"] = round((after_s - before_s) * 1e6 / result["sustained"]["orders"])
     return result
@@ -142,7 +149,8 @@ def command(*, seconds: float, folder: Path) -> dict[str, Any]:
     """Measure orders through the HTTP gateway. Needs wrk.
 
     Runs with 1, 10 and 100 connections, plus a sustained load on 10. Then sends single orders and lists of 500 over one
-    WebSocket. The baselines are the same orders on the bus, with as many in flight.
+    WebSocket. The baselines are the same orders on the bus, with as many in flight, and GET /ready, which does nothing
+    but runs Python.
 
     \b
     Examples:

@@ -200,6 +200,7 @@ LABELS = {
         for name, prefix in (
             ("one_connection", "one connection"),
             ("ten_connections", "ten connections"),
+            ("does_nothing", "ten, to GET /ready"),
             ("sustained", "ten, sustained"),
             ("hundred_connections", "a hundred connections"),
             ("websocket_singles", "WebSocket, single orders"),
@@ -213,6 +214,7 @@ LABELS = {
             ("latency_ms", "latency, {}", "ms"),
         )
     },
+    "part_of_doing_nothing": Label("ten connections: orders / GET /ready"),
     "ten_connections.part_of_bus": Label("ten connections / bus, ten in flight"),
     "websocket_singles.part_of_bus": Label("WebSocket, single orders / bus, 200 in flight"),
     "bus_window.orders_per_second": Label("bus, 200 in flight: orders", "orders/s"),
