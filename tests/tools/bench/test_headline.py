@@ -10,9 +10,9 @@ from unittest.mock import patch
 import pytest
 
 from seriatim.tools.bench import headline, path
-from seriatim.tools.bench.path import cluster_peer, contenders, udp_path
-from seriatim.tools.bench.path.contenders import PathSettings
-from seriatim.tools.bench.peers import cluster
+from seriatim.tools.bench.path import cluster_peer, udp_path
+from seriatim.tools.bench.path.contenders import PathSettings, RoundTrips
+from seriatim.tools.bench.peers import cluster, replicated
 from seriatim.tools.bench.peers.replicated import echo_cluster
 from seriatim.tools.output.labels import field_rows
 from tests.command_line import run_main
@@ -46,8 +46,8 @@ def test_bench_prints_the_rows_of_the_table_in_the_manual(tmp_path: Path, monkey
 @pytest.mark.timeout(300)
 @pytest.mark.skipif(not (shutil.which("javac") and shutil.which("mvn")), reason="needs a JDK and Maven")
 def test_a_real_cluster_echoes_and_leaves_nothing_behind(tmp_path: Path, monkeypatch):
-    monkeypatch.setattr(cluster_peer, "IDLE_STRATEGIES", ["sleep"])
-    monkeypatch.setattr(contenders, "JIT_S", 0)
+    monkeypatch.setattr(replicated, "IDLE_STRATEGIES", ["sleep"])
+    monkeypatch.setattr(cluster_peer, "JIT_S", 0.1)
     result, systems = cluster_peer.compare_with_peer(
         SERIATIM_RESULT, [], replace(SETTINGS, rates=[100], core=0), tmp_path
     )
@@ -61,6 +61,18 @@ def test_a_real_cluster_echoes_and_leaves_nothing_behind(tmp_path: Path, monkeyp
     assert all(re.fullmatch(r"Aeron Cluster \d.*\n\(only Seriatim is pinned\)", row.beside) for row in rows)
     assert 0 < result["cluster"]["rtt_us"]["p50"] <= result["cluster"]["rtt_us"]["p99"]
     assert not list(tmp_path.iterdir())
+
+
+@pytest.mark.soak
+@pytest.mark.timeout(300)
+@pytest.mark.skipif(not (shutil.which("javac") and shutil.which("mvn")), reason="needs a JDK and Maven")
+def test_udp_round_trips_alternate_with_the_peers(tmp_path: Path, monkeypatch):
+    monkeypatch.setattr(cluster_peer, "JIT_S", 0.1)
+    with patch.object(RoundTrips, "measure", autospec=True, side_effect=RoundTrips.measure) as measure:
+        result = path.measure(replace(SETTINGS, transport="udp", seconds=1), tmp_path).fields
+    last_turns = [call.args[0].best()[0] for call in measure.call_args_list[-6:]]
+    assert last_turns == [result["rtt_us"], result["embedded_driver_rtt_us"], result["cluster"]["rtt_us"]] * 2
+    assert result["rtt_over_cluster"] == round(last_turns[0]["p50"] / last_turns[2]["p50"], 3)
 
 
 @pytest.mark.soak
@@ -84,7 +96,6 @@ def test_three_real_members_echo_and_fail_over_with_the_given_timeout(tmp_path: 
 def test_our_cluster_is_measured_over_udp_even_without_its_peer(tmp_path: Path, monkeypatch):
     monkeypatch.setattr(cluster, "missing_tools", lambda: ["java"])
     monkeypatch.setattr(udp_path, "KILLS", 1)
-    monkeypatch.setattr(contenders, "JIT_S", 0)
     result = path.measure(replace(SETTINGS, nodes=3), tmp_path).fields
     assert (result["client_transport"], result["cluster"]) == ("udp", {"not_measured": "it needs java"})
     assert result["orders_per_second"] > 64

@@ -35,7 +35,7 @@ def measure_native(nodes: int, transport: str, settings: BusSettings) -> dict[st
         if settings.with_peer:
             scratch = stack.enter_context(scratch_folder("cluster-", settings.folder))
             peer = stack.enter_context(
-                echo_cluster(build(scratch), scratch, nodes, SWITCHED, is_ipc=transport == "ipc")
+                echo_cluster(build(scratch), scratch, nodes, SWITCHED, is_ipc=transport == "ipc", sends_acks=True)
             )
             _warm_up(peer, pools, settings.window, JIT_S * nodes)
             result["peer"] = f"Aeron Cluster {AERON.rpartition(':')[2]}"

@@ -181,7 +181,7 @@ def check_combinations(settings: PathSettings, *, has_durability: bool, has_paus
     "--transport",
     type=click.Choice(["ipc", "udp", "udp-tls"]),
     show_default="ipc",
-    help="The client's channel. udp and the encrypted udp-tls use loopback, a driver on each side, and no baselines.",
+    help="The client's channel. udp and the encrypted udp-tls use loopback, with a driver on each side.",
 )
 @option(
     "--rate",
@@ -252,9 +252,9 @@ def command(
     Latency is measured with a hot and with a parked client. The better one counts: by median for round trips, and by
     p99 at each rate. Latencies above 4.29 s count as 4.29 s.
 
-    With --peer both sides get the same window and transport, socket buffers of up to 2 MiB, and the best of at least
-    three periods of load. The peer gets the best of three idle strategies. It never encrypts, and --core does not pin
-    it, so omit --core for an equal comparison.
+    With --peer both sides get the same window and transport, socket buffers of up to 2 MiB, and the best of three
+    periods of load. Over UDP their round trips alternate, unless our nodes spin. The peer gets the best of three idle
+    strategies. It never encrypts, and --core does not pin it, so omit --core for an equal comparison.
 
     \b
     Examples:

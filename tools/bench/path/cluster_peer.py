@@ -1,4 +1,4 @@
-"""`seriatim bench path --peer`: an Aeron Cluster of the same size, measured after our venue by the same code.
+"""`seriatim bench path --peer`: an Aeron Cluster of the same size, measured by the same code as our venue.
 
 Both have the same window, transport, socket buffers, durability and layout of processes. The peer only echoes, never
 encrypts and is never pinned. Each of its results is the best among its idle strategies.
@@ -11,16 +11,27 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from seriatim.tools.bench.path.contenders import ClosedLoop, Contender, PathSettings, measure_closed_loop
-from seriatim.tools.bench.path.open_loop import PathResult, RateResult, best_at_each_rate, measure_rates, rate_fields
+from seriatim.tools.bench.path.contenders import (
+    COMPARED_PERIODS,
+    JIT_S,
+    Contender,
+    Measurement,
+    PathSettings,
+    RoundTrips,
+    interleave,
+)
+from seriatim.tools.bench.path.open_loop import PathResult, RateResult, measure_rates, rate_fields
 from seriatim.tools.bench.peers import PeerUnavailableError
 from seriatim.tools.bench.peers.cluster import AERON, build
-from seriatim.tools.bench.peers.replicated import IDLE_STRATEGIES, echo_cluster
+from seriatim.tools.bench.peers.replicated import SWITCHED, echo_cluster
 from seriatim.venue.runtime.scratch import scratch_folder
 
 KILLS = 3
 BEFORE_KILL_S = 1.0
 """How long the client sends single orders before each kill."""
+
+OwnRoundTrips = Callable[[Measurement], dict[str, Any]]
+"""A function that measures our round trips in turns with the peer's, and returns our result fields."""
 
 
 def measure_failover(start: Callable[[], AbstractContextManager[Contender]], kills: int) -> dict[str, int]:
@@ -33,7 +44,13 @@ def measure_failover(start: Callable[[], AbstractContextManager[Contender]], kil
     return {"p50": round(statistics.median(times_ms)), "min": min(times_ms), "max": max(times_ms)}
 
 
-def compare_with_peer(own: dict[str, Any], rates: list[RateResult], settings: PathSettings, folder: Path) -> PathResult:
+def compare_with_peer(
+    own: dict[str, Any],
+    rates: list[RateResult],
+    settings: PathSettings,
+    folder: Path,
+    round_trips: OwnRoundTrips | None = None,
+) -> PathResult:
     """Extend our results with the peer's, and with ratios, if requested. Failover is compared only if `own` has it."""
     fields, systems = own | rate_fields(rates), {"Seriatim": rates}
     if not settings.with_peer:
@@ -41,43 +58,56 @@ def compare_with_peer(own: dict[str, Any], rates: list[RateResult], settings: Pa
     name = "Aeron Cluster" + ", plain" * (settings.transport == "udp-tls") + ", unpinned" * (settings.core is not None)
     try:
         with scratch_folder("cluster-", folder.resolve()) as scratch:
-            peer, systems[name] = _measure_peer(settings, scratch, own.get("election_timeout_ms"))
+            fields, systems[name] = _add_peer(fields, settings, scratch, round_trips)
     except PeerUnavailableError as error:
         return PathResult({**fields, "cluster": {"not_measured": str(error)}}, systems)
-    return PathResult({**fields, "cluster": peer, **_ratios(own, peer)}, systems)
+    return PathResult(fields | _ratios(fields, fields["cluster"]), systems)
 
 
-def _measure_peer(
-    settings: PathSettings, folder: Path, election_timeout_ms: int | None
+def _add_peer(
+    own: dict[str, Any], settings: PathSettings, folder: Path, round_trips: OwnRoundTrips | None
 ) -> tuple[dict[str, Any], list[RateResult]]:
-    """Measure the peer with each idle strategy, and its failover if `election_timeout_ms` is given.
+    """Return our fields with the peer's added, and its results at fixed rates.
 
     The load runs use its default timeouts, so that it loses no time to elections.
     """
     is_ipc = settings.transport == "ipc"
     start = partial(echo_cluster, build(folder), folder, settings.nodes, durability=settings.durability, is_ipc=is_ipc)
-    runs: dict[str, ClosedLoop] = {}
-    open_loops: list[list[RateResult]] = []
-    for idle in IDLE_STRATEGIES:
-        with start(idle) as peer:
-            runs[idle] = measure_closed_loop(peer, settings)
-            open_loops.append(measure_rates(peer, settings))
-    throughput_idle = max(runs, key=lambda idle: runs[idle].loaded.per_second)
-    rtt_idle = min(runs, key=lambda idle: runs[idle].rtt_us["p50"])
-    rates = best_at_each_rate(open_loops)
+    with start(SWITCHED) as peer:
+        per_second, throughput_idle = _measure_throughput(peer, settings)
+        trips = RoundTrips(peer, settings.seconds)
+        if round_trips:
+            own = own | round_trips(trips.measure)
+        else:
+            interleave(settings.seconds / 2, trips.measure)
+        rates = measure_rates(peer, settings)
+    rtt_us, rtt_idle = trips.best()
     fields: dict[str, Any] = {
         "version": AERON.rpartition(":")[2],
         "same_pinning": settings.core is None,
-        "messages_per_second": round(runs[throughput_idle].loaded.per_second),
+        "messages_per_second": round(per_second),
         "idle_under_load": throughput_idle,
-        "rtt_us": runs[rtt_idle].rtt_us,
+        "rtt_us": rtt_us,
         "idle_for_rtt": rtt_idle,
         **rate_fields(rates),
     }
-    if election_timeout_ms is not None:
+    if election_timeout_ms := own.get("election_timeout_ms"):
         fields["failover_ms"] = measure_failover(partial(start, rtt_idle, election_timeout_ms * 1_000_000), KILLS)
         fields["default_failover_ms"] = measure_failover(partial(start, rtt_idle), 1)["p50"]
-    return fields, rates
+    return {**own, "cluster": fields}, rates
+
+
+def _measure_throughput(peer: Contender, settings: PathSettings) -> tuple[float, str]:
+    """Warm up the peer, and try each idle strategy. Return the rate of the fastest one's best period, and its name."""
+    senders = peer.senders()
+
+    def rate(idle: str, seconds: float = settings.seconds) -> float:
+        return senders[idle](settings.window, seconds, None).per_second
+
+    for idle in senders:
+        rate(idle, JIT_S * settings.nodes / len(senders))
+    first, idle = max((rate(idle), idle) for idle in senders)
+    return max([first, *(rate(idle) for _ in range(COMPARED_PERIODS - 1))]), idle
 
 
 def _ratios(own: dict[str, Any], peer: dict[str, Any]) -> dict[str, float]:

@@ -31,13 +31,17 @@ from seriatim.venue.supervisor.venue import SupervisedVenue
 
 TIMEOUT_S = 30.0
 WARM_UP_S = 0.2
-JIT_PERIODS, JIT_S = 2, 10.0
-"""Minimum JIT warm-up before a comparison: load periods, and seconds per member (the JVMs share the cores)."""
+JIT_S = 10.0
+"""The peer's warm-up, in seconds per member (the JVMs share the cores)."""
+COMPARED_PERIODS = 3
+"""Periods of load in a comparison, of which the best counts."""
 ROUND_S = 0.25
-"""Round trips alternate between idle strategies at this interval, as disk latency can drift 50 % within seconds."""
+"""Round trips alternate between senders at this interval, as disk latency can drift 50 % within seconds."""
 
 Sender = Callable[[int, float, int | None], LoadResult]
 """A load function `(window, seconds, rate)`. Without a rate per second, it sends as fast as possible."""
+Measurement = Callable[[float], None]
+"""A function that collects samples for a number of seconds."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -176,36 +180,39 @@ def running_nodes(settings: PathSettings, folder: Path) -> Iterator[tuple[Superv
         yield venue, config
 
 
-def measure_closed_loop(
-    contender: Contender, settings: PathSettings, after_round: Callable[[float], None] = lambda _: None
-) -> ClosedLoop:
-    """Measure single round trips, and then throughput.
+class RoundTrips:
+    """Collects the latencies of a contender's single orders, for each idle strategy."""
 
-    In a comparison, extra periods of load come first; the best of all periods counts.
+    def __init__(self, contender: Contender, warm_up_s: float = WARM_UP_S) -> None:
+        self._senders = contender.senders()
+        self._trips_ns: dict[str, list[np.ndarray]] = {idle: [] for idle in self._senders}
+        for send in self._senders.values():  # also lets journals and followers catch up
+            send(1, warm_up_s / len(self._senders), None)
 
-    `after_round(seconds)` runs after each latency round, to interleave a baseline.
-    """
-    window, seconds = settings.window, settings.seconds
-    early_periods = max(JIT_PERIODS, math.ceil(JIT_S * settings.nodes / seconds)) if settings.with_peer else 0
-    periods = [contender.load(window, seconds) for _ in range(early_periods)]
-    contender.load(1, seconds / 2 if periods else WARM_UP_S)  # lets journals and followers catch up
-    rtt_us, idle_for_rtt = measure_round_trips(contender, seconds / 2, after_round)
-    periods.append(contender.load(window, seconds))
-    return ClosedLoop(max(periods, key=lambda period: period.per_second), rtt_us, idle_for_rtt)
+    def measure(self, seconds: float) -> None:
+        """Send for `seconds` with each idle strategy."""
+        for idle, send in self._senders.items():
+            self._trips_ns[idle].append(send(1, seconds, None).latencies_ns.copy())  # a view would keep the buffer
+
+    def best(self) -> tuple[dict[str, float], str]:
+        """The percentiles with the lowest median, and their idle strategy."""
+        rtt_us = {idle: percentiles_us(np.concatenate(each)) for idle, each in self._trips_ns.items()}
+        idle = min(rtt_us, key=lambda idle: rtt_us[idle]["p50"])
+        return rtt_us[idle], idle
 
 
-def measure_round_trips(
-    contender: Contender, seconds: float, after_round: Callable[[float], None] = lambda _: None
-) -> tuple[dict[str, float], str]:
-    """Send single orders for `seconds` with each idle strategy. Return the best percentiles, and their strategy."""
-    senders = contender.senders()
-    trips_ns: dict[str, list[np.ndarray]] = {idle: [] for idle in senders}
+def interleave(seconds: float, *measurements: Measurement) -> None:
+    """Give each measurement `seconds` in all, in short turns."""
     rounds = math.ceil(seconds / ROUND_S)
-    round_s = seconds / rounds
-    for _ in range(rounds):
-        for idle, send in senders.items():
-            trips_ns[idle].append(send(1, round_s, None).latencies_ns.copy())  # a view would keep the whole buffer
-        after_round(round_s)
-    rtt_us = {idle: percentiles_us(np.concatenate(each)) for idle, each in trips_ns.items()}
-    idle_for_rtt = min(rtt_us, key=lambda idle: rtt_us[idle]["p50"])
-    return rtt_us[idle_for_rtt], idle_for_rtt
+    for measure in measurements * rounds:
+        measure(seconds / rounds)
+
+
+def measure_closed_loop(contender: Contender, settings: PathSettings, *baselines: Measurement) -> ClosedLoop:
+    """Measure single round trips, interleaved with the `baselines`, and then throughput."""
+    window, seconds = settings.window, settings.seconds
+    periods = [contender.load(window, seconds) for _ in range(COMPARED_PERIODS - 1) if settings.with_peer]
+    trips = RoundTrips(contender, seconds / 2 if periods else WARM_UP_S)
+    interleave(seconds / 2, trips.measure, *baselines)
+    periods.append(contender.load(window, seconds))
+    return ClosedLoop(max(periods, key=lambda period: period.per_second), *trips.best())

@@ -10,6 +10,7 @@ import subprocess
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -48,19 +49,23 @@ class EchoCluster:
         self._response()
         flush_file_system(folder)
 
-    def load(self, window: int, seconds: float, rate: int | None = None) -> LoadResult:
+    def load(self, window: int, seconds: float, rate: int | None = None, idle: str = IDLE_STRATEGIES[0]) -> LoadResult:
         """Send for `seconds`. Returns the most recent latencies or, with a `rate`, a uniform sample of all."""
-        return _load_result(self._request("load", window, seconds, rate or 0))
+        return self._send(idle, "load", window, seconds, rate or 0)
 
     def publish(self, idle: str, size_bytes: int, count_max: int, window: int, seconds: float) -> LoadResult:
-        """Send distinct random payloads to a `SWITCHED` cluster, which rests afterwards."""
+        """Send distinct random payloads."""
+        return self._send(idle, "publish", window, seconds, size_bytes, count_max)
+
+    def _send(self, idle: str, *request: object) -> LoadResult:
+        """Run a load. A `SWITCHED` cluster uses the strategy `idle`, and rests afterwards."""
         self._switch(idle)
         time.sleep(REST_S)
-        result = self._request("publish", window, seconds, size_bytes, count_max)
+        report = self._request(*request)
         self._switch("rest")
-        self.log_bytes = result["log_bytes"]
+        self.log_bytes = report["log_bytes"]
         self._delete_old_segments()
-        return _load_result(result)
+        return LoadResult(report["echoes"], 0, report["elapsed_ns"] / 1e9, np.array(report["rtt_ns"], np.int64))
 
     def _switch(self, idle: str) -> None:
         with (self._folder / "idle").open("r+") as file:  # it is mapped, and must not be truncated
@@ -78,8 +83,9 @@ class EchoCluster:
         sync_folder(self._folder)
 
     def senders(self) -> Mapping[str, Callable[[int, float, int | None], LoadResult]]:
-        """The only sender: all threads keep the idle strategy with which they started."""
-        return {self._idle: self.load}
+        """A sender for each idle strategy that the cluster's threads can use."""
+        strategies = IDLE_STRATEGIES if self._idle == SWITCHED else (self._idle,)
+        return {idle: partial(self.load, idle=idle) for idle in strategies}
 
     def fail_over(self) -> int:
         """Kill the leader, and return the nanoseconds until the client has the echo of a later message."""
@@ -97,10 +103,6 @@ class EchoCluster:
         errors = (self._folder / "errors").read_text()
         lines = [line for line in errors.splitlines() if line[:1].isalpha()]  # skip stack frames
         raise PeerUnavailableError(lines[-1] if lines else f"its client exited with {self._client.wait()}")
-
-
-def _load_result(report: dict[str, Any]) -> LoadResult:
-    return LoadResult(report["echoes"], 0, report["elapsed_ns"] / 1e9, np.array(report["rtt_ns"], np.int64))
 
 
 def buffer_properties() -> dict[str, int]:
@@ -131,19 +133,21 @@ def echo_cluster(
     *,
     durability: str = "fsync",
     is_ipc: bool = False,
+    sends_acks: bool = False,
 ) -> Iterator[EchoCluster]:
     """Run `program` from `cluster.build`. Without `timeout_ns`, Aeron's default timeouts apply.
 
-    The service of a `SWITCHED` cluster sends a short ack instead of the echo.
+    With `sends_acks`, the service sends a short ack instead of the echo.
     """
     assert nodes == 1 or not is_ipc, "an IPC client must share the leader's media driver"
     properties = {"idle": idle, **buffer_properties(), **(timeout_properties(timeout_ns) if timeout_ns else {})}
     with ExitStack() as stack:
         scratch, members = stack.enter_context(scratch_folder("members-", folder)), member_list(nodes)
         errors = stack.enter_context((scratch / "errors").open("a"))
+        (scratch / "idle").write_text(IDLE_STRATEGIES[0])
+        properties |= {"idle.file": scratch / "idle", "acks": sends_acks}
         if idle == SWITCHED:
-            (scratch / "idle").write_text(IDLE_STRATEGIES[0])
-            properties |= {"idle.file": scratch / "idle", "acks": "true", "aeron.cluster.session.timeout": "3600s"}
+            properties["aeron.cluster.session.timeout"] = "3600s"
         java = [*JAVA, *(f"-D{name}={value}" for name, value in properties.items()), *program]
 
         def start(role: str, *arguments: object) -> subprocess.Popen[str]:
