@@ -113,8 +113,9 @@ class SocketExchange(Exchange):
                     raise ConnectionResetError("the client has disconnected")
                 self._dispatcher.send_text(self.client, message["text"])
                 await asyncio.sleep(0)  # the dispatcher writes it, and so may pause the next
+            case "websocket.close" if self._ping_timer is None:
+                self._respond(403, [], b"")
             case "websocket.close":
-                self._respond(403, [], b"")  # unless it was accepted
                 self._dispatcher.send_close(self.client, message.get("code", NORMAL_CLOSURE), message.get("reason", ""))
             case _:
                 await super().send(message)

@@ -155,7 +155,6 @@ UPGRADE = "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 1
         (f"GET /trade HTTP/1.1\r\n{UPGRADE}\r\n", "400"),
         (f"GET /trade HTTP/1.1\r\n{UPGRADE}Sec-WebSocket-Key: {'!' * 22}==\r\n\r\n", "400"),
         (f"GET /nothing HTTP/1.1\r\n{UPGRADE}Sec-WebSocket-Key: {'A' * 22}==\r\n\r\n", "403"),
-        (f"GET /stream?after=x HTTP/1.1\r\n{UPGRADE}Sec-WebSocket-Key: {'A' * 22}==\r\n\r\n", "403"),
         pytest.param("GET /ready HTTP/1.1\r\nX: ".ljust(1 << 16, "x"), "431", id="long head"),
     ],
 )
@@ -241,8 +240,16 @@ def test_an_idle_tls_client_is_no_request_in_progress(tmp_path: Path):
     ):
         client.sendall(b"GET /ready HTTP/1.1\r\n\r\n")
         assert client.recv(1 << 16).startswith(b"HTTP/1.1 200")
-        deployment.gateway.stop()
-        assert "cut off" not in deployment.gateway.log_tail()
+        assert deployment.gateway.terminate(TIMEOUT_S)
+    assert "cut off" not in deployment.gateway.log_tail()
+
+
+@pytest.mark.system
+def test_a_refused_websocket_is_no_error_of_the_gateway(tmp_path: Path):
+    with http_venue(tmp_path) as (deployment, web):
+        request = f"GET /stream?after=x HTTP/1.1\r\n{UPGRADE}Sec-WebSocket-Key: {'A' * 22}==\r\n\r\n"
+        assert read_to_end(web, request).startswith("HTTP/1.1 403 ")
+    assert "request failed" not in "".join(deployment.gateway.log)
 
 
 @pytest.mark.system
