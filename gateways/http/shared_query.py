@@ -91,9 +91,9 @@ class SharedQuery(Generic[Table]):
         try:
             self._check_running()
             table = await asyncio.wrap_future(self._thread.submit(self._fetch))
-        except SeriatimError as error:
+        except (SeriatimError, OSError) as error:
             self._next_at = self._started_at + RETRY_S
-            return error
+            return error if isinstance(error, SeriatimError) else Disconnected(f"the query failed: {error}; try again")
         self._next_at = self._started_at + max(self._pause_s, len(table) / ROWS_PER_S)
         self.unanswered_since = math.inf
         if self._started_at >= self._valid_from:

@@ -8,7 +8,7 @@ import asyncio
 import time
 from contextlib import suppress
 
-from fastapi import APIRouter, WebSocket
+from fastapi import APIRouter, WebSocket, WebSocketDisconnect
 from starlette.types import Message
 
 from seriatim.errors import SeriatimError
@@ -54,7 +54,8 @@ class _OrderEntry:
 
     async def read(self) -> None:
         """Send the greeting, and then each message's commands, without waiting for their results."""
-        await self._socket.send_text('{"ready":true}')
+        with suppress(WebSocketDisconnect):  # the requests before its close still count
+            await self._socket.send_text('{"ready":true}')
         self._venue.dispatcher.set_route(self._exchange.client, self._trader.route(self._caller.key))
         try:
             while (message := await self._socket.receive())["type"] != "websocket.disconnect":

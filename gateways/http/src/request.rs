@@ -98,6 +98,11 @@ impl Head {
         tokens.any(|each| each.trim_ascii().eq_ignore_ascii_case(token.as_bytes()))
     }
 
+    /// Returns true if another request may follow this one's response.
+    pub fn is_persistent(&self) -> bool {
+        self.is_http_1_1 && !self.has_token("connection", "close") && !self.is_websocket()
+    }
+
     /// Returns true for a WebSocket handshake. Offers of other protocols are ignored (RFC 9110, 7.8).
     pub fn is_websocket(&self) -> bool {
         self.has_token("upgrade", "websocket") && self.has_token("connection", "upgrade")

@@ -86,6 +86,11 @@ def test_a_connection_without_keep_alive_is_closed_after_the_response(web: HttpC
         assert (status, "connection: close" in head) == (201, True)
 
 
+def test_a_client_that_is_refused_early_can_finish_its_body(web: HttpClient):
+    ((status, _, _),) = exchange(web, [post_request(" " * (32 << 20), "Connection: close\r\n")], 1)
+    assert status == 413
+
+
 H2C = "Connection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AAMAAABkAAQAAP__\r\n"
 
 

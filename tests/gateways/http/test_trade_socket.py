@@ -12,7 +12,8 @@ from typing import Any
 
 import pytest
 from websockets.exceptions import ConnectionClosed
-from websockets.sync.client import ClientConnection
+from websockets.frames import Frame, Opcode
+from websockets.sync.client import ClientConnection, connect
 
 from seriatim.client import Client
 from seriatim.config import ClientConfig
@@ -45,6 +46,14 @@ def call(client: ClientConnection, message: Any) -> Any:
 def live_prices(web: HttpClient, who: str = "alice") -> list[str]:
     response = wait_for(lambda: (each := web.request("GET", "/orders", who=who)).status == 200 and each)
     return [order["price"] for order in response.body]
+
+
+def test_requests_that_arrive_with_the_key_and_the_close_are_executed(web: HttpClient):
+    assert web.order("buy", 1, "1.00").status == 201
+    frames = [Frame(Opcode.TEXT, json.dumps(each).encode()) for each in ({"key": KEYS["alice"]}, {"op": "cancel_all"})]
+    with connect(f"ws://127.0.0.1:{web.port}/trade", proxy=None) as client:
+        client.socket.sendall(b"".join(frame.serialize(mask=True) for frame in (*frames, Frame(Opcode.CLOSE, b""))))
+        wait_for(lambda: live_prices(web) == [])
 
 
 def test_each_response_shows_the_order_as_its_request_left_it(http: Deployment, web: HttpClient):

@@ -131,6 +131,10 @@ impl HttpClient {
             }
             Stage::Responded => {
                 recycle(&mut self.body);
+                // A close amid the body would reset the connection, and lose the response (RFC 9112, 9.6).
+                if (is_complete || self.expects_continue) && !self.head.is_persistent() {
+                    stream.close();
+                }
                 if is_complete {
                     return Ok(true);
                 }
@@ -208,14 +212,10 @@ impl HttpClient {
         if !matches!(status, 204 | 304) {
             write!(output, "content-length: {}\r\n", body.len()).ok();
         }
-        let is_last =
-            context.is_stopping || !head.is_http_1_1 || head.has_token("connection", "close") || head.is_websocket();
+        let is_last = context.is_stopping || !head.is_persistent();
         output.extend_from_slice(if is_last { b"connection: close\r\n\r\n" } else { b"\r\n" });
         if head.method() != b"HEAD" {
             output.extend_from_slice(body);
-        }
-        if is_last {
-            stream.close();
         }
     }
 
