@@ -106,7 +106,7 @@ impl Client {
                     message.len()
                 }
                 ScanResult::Garbled(length) => {
-                    self.session.garbled(&mut context);
+                    self.session.garbled(&stream[consumed..][..length], now_ns, &mut context);
                     length
                 }
                 ScanResult::Incomplete => break,

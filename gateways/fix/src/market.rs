@@ -63,7 +63,7 @@ impl Subscriber {
                     message.len()
                 }
                 ScanResult::Garbled(length) => {
-                    self.session.garbled(&mut context);
+                    self.session.garbled(&stream[consumed..][..length], now_ns, &mut context);
                     length
                 }
                 ScanResult::Incomplete => break,

@@ -20,6 +20,7 @@ use crate::session::dictionary::Dictionary;
 use crate::session::gap::Gap;
 use crate::session::reject::{Reason, Rejection};
 use crate::session::validate::{Validator, Validity};
+use crate::wire::frames::{MESSAGE_BYTES_MAX, is_too_long};
 use crate::wire::message::{Message, Parser};
 use crate::wire::route::Route;
 use crate::wire::tags::{self, Tag};
@@ -223,10 +224,14 @@ impl Session {
         }
     }
 
-    /// Handles garbled bytes. They are ignored, except before the logon.
-    pub fn garbled(&mut self, handler: &mut impl SessionHandler) {
+    /// Handles garbled bytes. They are ignored, except before the logon, or if a resent message is too long.
+    pub fn garbled(&mut self, bytes: &[u8], now_ns: i64, handler: &mut impl SessionHandler) {
         if self.state == State::New {
             self.end("the first message is not a Logon", handler);
+        } else if self.awaits_resend() && is_too_long(bytes) {
+            // The first time, its length may have been corrupted. Now no resend can fill the gap.
+            let text = format!("BodyLength (9) exceeds {MESSAGE_BYTES_MAX}; replace that message with a gap fill");
+            self.log_out(&text, now_ns, handler);
         }
     }
 
@@ -254,7 +259,7 @@ impl Session {
         let mut parser = std::mem::take(&mut self.parser);
         match parser.read(bytes) {
             Some(message) => self.process_message(&message, received_ns, handler),
-            None => self.garbled(handler),
+            None => self.garbled(bytes, received_ns, handler),
         }
         self.parser = parser;
     }

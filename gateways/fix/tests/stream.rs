@@ -66,7 +66,7 @@ fn callbacks(stream: &[u8], ends: &[usize], dictionary: &Rc<Dictionary>) -> Vec<
                     message.len()
                 }
                 ScanResult::Garbled(length) => {
-                    session.garbled(&mut log);
+                    session.garbled(&stream[consumed..][..length], NOW_NS, &mut log);
                     length
                 }
                 ScanResult::Incomplete => break,

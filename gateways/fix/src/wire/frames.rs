@@ -50,9 +50,9 @@ pub fn find(stream: &[u8]) -> ScanResult<'_> {
         return ScanResult::Garbled(start);
     }
     let body = match body_of(stream) {
-        Ok(Some(body)) => body,
+        Ok(Some(body)) if body.len() <= MESSAGE_BYTES_MAX => body,
         Ok(None) => return ScanResult::Incomplete,
-        Err(()) => return ScanResult::Garbled(2 + start_of_message(&stream[2..])),
+        _ => return ScanResult::Garbled(2 + start_of_message(&stream[2..])),
     };
     let Some(trailer) = stream.get(body.end..body.end + TRAILER_BYTES) else { return ScanResult::Incomplete };
     if !trailer.starts_with(b"10=") || trailer[TRAILER_BYTES - 1] != SOH {
@@ -63,6 +63,11 @@ pub fn find(stream: &[u8]) -> ScanResult<'_> {
     let is_valid =
         message[body.clone()].starts_with(b"35=") && stream[body.end - 1] == SOH && number(&trailer[3..6]) == Some(sum);
     if is_valid { ScanResult::Message(message) } else { ScanResult::Garbled(end) }
+}
+
+/// Returns true if garbled bytes begin a message whose `BodyLength` (9) exceeds the maximum.
+pub fn is_too_long(garbled: &[u8]) -> bool {
+    garbled.starts_with(b"8=FIX") && matches!(body_of(garbled), Ok(Some(body)) if body.len() > MESSAGE_BYTES_MAX)
 }
 
 /// Returns the sum of all bytes, modulo 256.
@@ -98,7 +103,7 @@ fn body_of(stream: &[u8]) -> Result<Option<std::ops::Range<usize>>, ()> {
     let Some(length_end) = (head.len() >= length_start).then(|| field_end(length_start)).flatten() else {
         return if_truncated();
     };
-    let length = number(&head[length_start..length_end]).filter(|length| *length <= MESSAGE_BYTES_MAX).ok_or(())?;
+    let length = number(&head[length_start..length_end]).ok_or(())?;
     Ok(Some(length_end + 1..length_end + 1 + length))
 }
 

@@ -139,7 +139,7 @@ impl Acceptor {
                     message.len()
                 }
                 ScanResult::Garbled(length) => {
-                    session.garbled(&mut self.log);
+                    session.garbled(&partial[consumed..][..length], self.log.now_ns, &mut self.log);
                     length
                 }
                 ScanResult::Incomplete => break,

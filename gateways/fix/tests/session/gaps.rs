@@ -55,6 +55,16 @@ fn a_client_that_ignores_a_resend_request_is_logged_out() {
 }
 
 #[test]
+fn a_message_that_is_still_too_long_when_it_is_resent_gets_a_logout() {
+    let (mut client, text) = (Client::logged_on(30), "x".repeat(70_000));
+    client.send(&format!("35=3|34=2|45=1|58={text}"));
+    client.send("35=0|34=3");
+    client.expect("35=2|34=2|7=2|16=0");
+    client.send(&format!("35=3|34=2|43=Y|122=NOW|45=1|58={text}"));
+    client.expect("35=5|34=3|58=BodyLength (9) exceeds 65536; replace that message with a gap fill");
+}
+
+#[test]
 fn an_early_message_may_wait_longer_than_the_sending_time_tolerance() {
     let mut client = Client::logged_on(0);
     client.send("35=1|34=6|112=SIX");
