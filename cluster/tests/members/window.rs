@@ -5,7 +5,7 @@ use engine::hash::chain;
 use messages::assigned_kind::AssignedKind;
 use sequencer::session::users::Assignment;
 
-/// Stamps `frames` incompressible frames after each block. Returns the time and size of each block of the next 60 ms.
+/// Stamps `frames` incompressible frames after each block. Returns each block's time and size, for 150 ms.
 fn unacknowledged_blocks(frames: u32) -> Vec<(i64, usize)> {
     let mut cluster = Cluster::serving();
     cluster.members.retain(|(member, ..)| member.node().is_some());
@@ -24,7 +24,7 @@ fn unacknowledged_blocks(frames: u32) -> Vec<(i64, usize)> {
         *due_ns = cluster.now_ns;
         let index = leader.consensus.end().index + 1;
         cluster.run_until(|member| member.consensus.block(index).is_some() || member.node().is_none());
-        match cluster.members[0].0.consensus.block(index).filter(|_| cluster.now_ns - start_ns <= 60 * MS) {
+        match cluster.members[0].0.consensus.block(index).filter(|_| cluster.now_ns - start_ns <= 150 * MS) {
             Some(block) => blocks.push((cluster.now_ns - start_ns, block.len())),
             None => return blocks,
         }
@@ -32,9 +32,9 @@ fn unacknowledged_blocks(frames: u32) -> Vec<(i64, usize)> {
 }
 
 #[test]
-fn small_blocks_follow_at_growing_intervals() {
+fn small_blocks_follow_at_growing_intervals_and_leave_half_of_the_ring_free() {
     let times_ns = Vec::from_iter(unacknowledged_blocks(1).into_iter().map(|(time_ns, _)| time_ns));
-    assert_eq!(times_ns, [0, 0, 1, 3, 6, 10, 15, 21, 28, 36, 45, 55].map(|ms| ms * MS));
+    assert_eq!(times_ns, [0, 0, 1, 3, 6, 10, 15, 21, 28, 36, 45, 55, 66, 78, 91, 105].map(|ms| ms * MS));
 }
 
 #[test]
