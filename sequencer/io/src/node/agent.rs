@@ -52,6 +52,9 @@ impl Duty for NodeDuty<'_> {
     type End = Error;
 
     fn relieve(&mut self) -> Result<Duration, Error> {
+        if self.handoff.is_stopping() {
+            self.agent.node.drain();
+        }
         let work = self.agent.duty_cycle(self.handoff)?;
         let Agent { node, idle, clock, .. } = self.agent;
         let until_due_ns = node.due_ns().saturating_sub(clock.now_ns()).min(DETAILS_INTERVAL_NS);
