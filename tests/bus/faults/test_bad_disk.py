@@ -2,13 +2,14 @@
 
 import errno
 import shutil
+import time
 from pathlib import Path
 
 import pytest
 
 from seriatim.client import Client
 from seriatim.engine import EventKind
-from seriatim.errors import NodeFailed
+from seriatim.errors import NodeFailed, OutcomeUnknown
 from seriatim.journal import JournalDamaged, JournalReader
 from seriatim.journal.format.layout import scan, segment_path
 from tests.bus.bus_help import counters, flow, instrument, order, popen, send_all, small_node, stamped
@@ -62,6 +63,26 @@ def test_orders_are_stamped_as_they_arrive_while_a_write_hangs(journal: Path, lo
                 trigger.unlink()
             first.wait_all()
             assert [command.session for command in stamped(journal)] == [client.session for client in senders]
+
+
+def test_sigterm_ends_the_intake_while_a_write_hangs(journal: Path):
+    def is_ignored() -> bool:
+        client.submit(order(client.next_number))
+        time.sleep(0.2)
+        return counters(venue.aeron_dir)["commands"] < client.next_number - 5
+
+    trigger = journal.with_name("hang")
+    with small_node(journal, environment=failing_disk(journal, trigger)) as venue:
+        with pytest.raises(OutcomeUnknown), Client(venue.client_config(reconnect_s=0)) as client:  # noqa: PT012
+            trigger.touch()
+            try:
+                client.submit(order(1))
+                wait_for(lambda: counters(venue.aeron_dir)["commands"] == 1)
+                popen(venue).terminate()
+                wait_for(is_ignored)
+            finally:
+                trigger.unlink()
+        assert popen(venue).wait(TIMEOUT_S) == 0
 
 
 @pytest.fixture(scope="module")
