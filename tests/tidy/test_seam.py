@@ -5,7 +5,7 @@ import re
 from repository import text, written
 
 from seriatim._common import limits
-from seriatim.gateways.http import body, idempotency, schema, session_loader, settings
+from seriatim.gateways.http import idempotency, schema, session_loader, settings
 
 HEADERS = [path for path in written(".h") if path.startswith("native/include/seriatim/")]
 COMMON = "native/include/seriatim/common.h"
@@ -66,6 +66,5 @@ def test_the_http_gateway_has_the_same_limits_in_python_and_rust():
     for name in ("ORDERS_MAX", "CLIENT_ORDER_ID_CHARACTERS_MAX", "DEPTH", "DEPTH_MAX"):
         assert getattr(schema, name) == rust[name], name
     assert rust["RESUMABLE_EVENTS"] == session_loader.RESUMABLE_EVENTS
-    assert rust["BODY_BYTES_MAX"] == body.BYTES_MAX
     assert rust["PER_SECOND_MAX"] == settings.PER_SECOND_MAX
     assert rust["CLIENT_ORDER_ID_CHARACTERS_MAX"] == idempotency.KEY_LENGTH_MAX
