@@ -7,7 +7,7 @@ use crate::mutation::Random;
 use fix::client::Profile;
 use fix::session::validate::Validator;
 use fix::trading::order_tags::*;
-use fix::wire::frames::{MESSAGE_BYTES_MAX, SOH, ScanResult, checksum, find};
+use fix::wire::frames::{MESSAGE_BYTES_MAX, SOH, ScanResult, checksum, find, is_too_long};
 use fix::wire::message::Parser;
 use fix::wire::tags::*;
 use std::collections::BTreeMap;
@@ -24,6 +24,8 @@ const MEMORY_BYTES_MAX: usize = 64 * 1024 * 1024;
 const HEAD_BYTES_MAX: usize = 40;
 /// `10=123|`
 const TRAILER_BYTES: usize = 7;
+/// Stands for any message above the size limit: the only garbled one that a logged-on session may act on.
+const TOO_LONG: &[u8] = b"8=FIX.4.4\x019=99999\x01";
 
 /// Sends a stream over a logged-on connection and over a new one, and returns both transcripts.
 pub fn check(stream: &[u8]) -> [Transcript; 2] {
@@ -132,7 +134,7 @@ fn check_resends(stream: &[u8], profile: &Profile) {
     }
 }
 
-/// Checks each result of [`find`] on a stream, and returns the valid messages.
+/// Checks each result of [`find`] on a stream, and returns the valid messages and [`TOO_LONG`] ones.
 fn check_frames(stream: &[u8]) -> Vec<u8> {
     let (mut valid_stream, mut rest) = (Vec::new(), stream);
     loop {
@@ -147,6 +149,10 @@ fn check_frames(stream: &[u8]) -> Vec<u8> {
                 let covered = if head(rest).is_some() { 1 } else { length };
                 let lost = (0..covered).find(|index| valid_length_at(&rest[*index..]).is_some());
                 assert_eq!(lost, None, "a message is lost: {}", rest.escape_ascii());
+                if is_too_long(&rest[..length]) {
+                    assert_eq!(head(rest), None, "{}", rest.escape_ascii());
+                    valid_stream.extend(TOO_LONG);
+                }
                 &rest[length..]
             }
             ScanResult::Incomplete => break,
