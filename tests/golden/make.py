@@ -511,6 +511,8 @@ def store_snapshot(journal: Path, name: str, at_seq: int) -> None:
 
 def write(name: str) -> None:
     writer, durability, logic_version = WRITERS[name]
+    if (HERE / f"{name}.tar.xz").exists():
+        sys.exit(f"{name}.tar.xz exists. A released journal is frozen; to rewrite an unreleased one, delete it first")
     with tempfile.TemporaryDirectory() as folder:
         journal, key_file = Path(folder) / "journal", Path(folder) / "key"
         key_file.write_bytes(KEY)

@@ -111,7 +111,7 @@ def test_help_and_version_work_in_a_subprocess():
     assert (help_run.returncode, version.returncode) == (0, 0)
     assert "seriatim demo" in help_run.stdout
     assert ESCAPE not in help_run.stdout
-    assert "0.4.0" in version.stdout
+    assert "0.5.0" in version.stdout
 
 
 @pytest.mark.system
