@@ -152,7 +152,10 @@ class MemberRun(Closeable):
             self._tls = tls
 
     def set_users(self, config: NodeConfig, rules: tuple[set[bytes], ...], revision: int, timeout_ms: int) -> None:
-        """Accept the users in `config` and the `node_rules` of this revision. Wait up to the timeout."""
+        """Accept the users in `config` and the `node_rules` of this revision. Wait up to the timeout.
+
+        This includes `listed_users_only` and `session_expiry_ns`. For another expiry, a leader then opens a new epoch.
+        """
         native_config = self._resources.native_config | native_users(config)
         self._native.replace_users(native_config, rules, _settings_digest(config), revision, timeout_ms)
 

@@ -132,7 +132,7 @@ impl<A: ResponseStreams> Member<A> {
             self.count_present_hosts(now, io.ingress);
             self.check_enforcement(now);
             self.exchange_reports(io.peers)?;
-            self.step_time_if_behind();
+            self.reopen_if_outdated();
             self.promote_learner();
         }
         self.consensus.compact(self.executed().index);

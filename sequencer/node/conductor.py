@@ -48,7 +48,7 @@ from seriatim.sequencer.recovery.overrides import check_overrides_reached
 from seriatim.sequencer.recovery.replay import ReplayStatistics, remaining_blocks, replay
 from seriatim.sequencer.recovery.snapshot_store import restore_replica
 from seriatim.sequencer.replica import Replica, State, read_state
-from seriatim.sequencer.service.reload import APPLY_TIMEOUT_MS, check_reassignment, check_reload
+from seriatim.sequencer.service.reload import APPLY_TIMEOUT_MS, SINGLE_NODE_RELOADABLE, check_reassignment, check_reload
 
 log = Log("seriatim.node")
 
@@ -200,14 +200,14 @@ class Node(NodeLifecycle):
         return state
 
     def reload(self, config: NodeConfig) -> None:
-        """Replace the keys, users and certificate, and end the logons that have lost their key or a role. Raises
-        ConfigError, and changes nothing, if another setting differs.
+        """Replace the keys, users, `listed_users_only` and certificate, and end the logons that have lost their access
+        or a role. Raises ConfigError, and changes nothing, if another setting differs.
         """
         self._check_not_forked()
         with self._stop_lock:
             if self._native is None:
                 raise NodeFailed("this node is not running; start it first")
-            check_reload(self.config, config)
+            check_reload(self.config, config, SINGLE_NODE_RELOADABLE)
             check_reassignment(self.config, config, config.logic_version)
             check_not_revived(self.config, config, self._inherited)
             reload_server_certificate(self._certificate, config.tls_certificate, config.tls_key)

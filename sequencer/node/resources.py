@@ -116,7 +116,6 @@ class NodeResources:
             **native_users(config),
             "nonce_seed": os.urandom(32),
             "tick_interval_ns": config.tick_interval_ns,
-            "session_expiry_ns": config.session_expiry_ns,
             "park_max_ns": config.park_max_ns,
             "backlog_bytes": config.backlog_bytes,
             "room_orders": config.room_orders,
@@ -126,7 +125,6 @@ class NodeResources:
             "certificate": self._certificate,
             "requires_tls": config.require_tls,
             "responds_beyond_loopback": config.listen_beyond_loopback,
-            "listed_users_only": config.listed_users_only,
         }
 
 
@@ -141,6 +139,8 @@ def native_users(config: NodeConfig) -> dict[str, Any]:
             for kind in AssignedKind
             for first, last in user.owned(kind)
         ],
+        "listed_users_only": config.listed_users_only,
+        "session_expiry_ns": config.session_expiry_ns,
     }
 
 

@@ -8,16 +8,20 @@ from seriatim.errors import ConfigError
 from seriatim.journal import Meta
 from seriatim.schemas import AssignedKind
 
-RELOADABLE = {"key", "retiring_key", "users"}
+RELOADABLE = {"key", "retiring_key", "users", "listed_users_only", "session_expiry_ns"}
+SINGLE_NODE_RELOADABLE = RELOADABLE - {"session_expiry_ns"}
+"""An epoch has one session expiry, and a single node opens an epoch only when it starts."""
 APPLY_TIMEOUT_MS = 10_000
 """Time that a reload waits for the agent, which checks at least every 10 ms. A late reload still applies."""
 REASSIGNMENT_LOGIC_VERSION = 7
 """The first logic version in which accounts and self-trade groups can be reassigned without a restart."""
 
 
-def check_reload(old: NodeConfig | RecorderConfig, new: NodeConfig | RecorderConfig) -> None:
+def check_reload(
+    old: NodeConfig | RecorderConfig, new: NodeConfig | RecorderConfig, reloadable: set[str] = RELOADABLE
+) -> None:
     """Raise ConfigError if the change needs a restart."""
-    check_reloadable(old, new, RELOADABLE)
+    check_reloadable(old, new, reloadable)
     if old.key == new.key:
         return
     if not (old.key and new.key):

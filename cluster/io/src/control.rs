@@ -47,6 +47,8 @@ pub(crate) struct Inbox {
 pub struct NewUsers {
     /// Their keys, roles and accounts.
     pub list: UserList,
+    /// Time without a logon after which a session expires; 0 for never.
+    pub session_expiry_ns: i64,
     /// The API keys and FIX clients to refuse.
     pub rules: CredentialRules,
     /// A digest of the settings that must be equal on all members.

@@ -14,7 +14,7 @@ use sequencer::node::responses::ResponseStreams;
 pub(super) enum PendingAction {
     /// Hand over to this voter.
     Transfer(MemberId),
-    /// Open a new epoch: for an upgrade or a step of the time, or because a transfer has failed.
+    /// Open a new epoch: for an upgrade, a step of the time or a session expiry, or because a transfer has failed.
     Reopen,
 }
 
@@ -104,9 +104,12 @@ impl<A: ResponseStreams> Member<A> {
         if status.is_healthy && self.consensus.is_caught_up(id) { Ok(status) } else { Err(Refusal::NotReady(id)) }
     }
 
-    /// Opens a new epoch if the log's time must step forward, which it cannot within one.
-    pub(super) fn step_time_if_behind(&mut self) {
-        if self.consensus.clock.should_step() && self.may_change() {
+    /// Opens a new epoch if the log's time must step forward, or the session expiry has changed. Neither can happen
+    /// within an epoch.
+    pub(super) fn reopen_if_outdated(&mut self) {
+        let Role::Leader(leader) = &self.role else { return };
+        let has_old_expiry = leader.session_expiry_ns != self.epoch_config.sequencer.session_expiry_ns;
+        if (has_old_expiry || self.consensus.clock.should_step()) && self.may_change() {
             self.drain_for(PendingAction::Reopen);
         }
     }

@@ -218,10 +218,11 @@ impl MemberHandle {
         let timeout = Duration::from_millis(timeout_ms);
         let (revoked, pinned, allowed) = rules;
         let rules = CredentialRules { revoked, pinned, allowed };
+        let session_expiry_ns = config.session_expiry_ns;
         self.call(py, |member| {
-            config
-                .user_list()
-                .map(|list| member.control.replace_users(NewUsers { list, rules, digest, revision }, timeout))
+            config.user_list().map(|list| {
+                member.control.replace_users(NewUsers { list, session_expiry_ns, rules, digest, revision }, timeout)
+            })
         })
     }
 

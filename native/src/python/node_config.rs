@@ -50,7 +50,7 @@ pub struct NodeConfig {
     nonce_seed: [u8; 32],
     tick_interval_ns: i64,
     /// Time after which an unused session expires; 0 for never.
-    session_expiry_ns: i64,
+    pub session_expiry_ns: i64,
     park_max_ns: u64,
     /// The egress backlog limit per client.
     backlog_bytes: usize,
@@ -131,7 +131,8 @@ impl NodeConfig {
 
     /// Checks and returns the settings that a reload replaces.
     pub fn user_list(&self) -> Result<UserList, Error> {
-        Ok(UserList { users: self.known_users(), assigned: check_assigned(&self.assigned, LOGIC_VERSION)? })
+        let assigned = check_assigned(&self.assigned, LOGIC_VERSION)?;
+        Ok(UserList { users: self.known_users(), assigned, listed_users_only: self.listed_users_only })
     }
 
     fn known_users(&self) -> Users {

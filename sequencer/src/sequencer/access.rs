@@ -38,6 +38,12 @@ pub(super) struct Access {
     changed_revision: Option<u64>,
 }
 
+impl Access {
+    fn admits(&self, user: &UserName) -> bool {
+        !self.listed_only || *user == OPERATOR || self.listed.contains(user)
+    }
+}
+
 impl Sequencer {
     /// Sets the node's user list, and stamps its differences from the list in the log. With `listed_only` a gateway
     /// cannot log on for other names. Call it once, before any logon, after checking capacity.
@@ -88,9 +94,20 @@ impl Sequencer {
         self.stamp_access_changes();
     }
 
+    /// Replaces `listed_only` of [`Sequencer::list_users`], and ends the logons that it would refuse. Call it after
+    /// [`Sequencer::replace_users`], so that a newly listed user stays logged on.
+    pub fn set_listed_users_only(&mut self, listed_only: bool) {
+        self.access.listed_only = listed_only;
+        self.end_logons(self.intake.logons_of(|_, [_, user, _]| !self.access.admits(user)));
+    }
+
     /// Ends each logon that has a revoked credential. None of its commands is stamped afterwards.
     pub fn end_revoked_logons(&mut self, rules: &CredentialRules) {
-        for (connection, session, epoch) in self.intake.revoked_logons(rules) {
+        self.end_logons(self.intake.revoked_logons(rules));
+    }
+
+    fn end_logons(&mut self, logons: Vec<(ConnectionId, u32, u32)>) {
+        for (connection, session, epoch) in logons {
             self.intake.leave(connection, session, epoch);
             self.access.pending.push_back(Change::Close { session, epoch });
         }
@@ -144,10 +161,9 @@ impl Sequencer {
     }
 
     pub(crate) fn check_access(&self, claim: &Claim) -> Result<(), RefusalReason> {
-        let user = claim.user.name;
         if claim.principals().iter().any(|name| self.is_disabled(name)) {
             Err(RefusalReason::UserDisabled)
-        } else if self.access.listed_only && user != OPERATOR && !self.access.listed.contains(&user) {
+        } else if !self.access.admits(&claim.user.name) {
             Err(RefusalReason::UserNotListed)
         } else {
             Ok(())

@@ -131,6 +131,21 @@ fn a_node_that_accepts_listed_users_only_refuses_other_names_under_any_logic_ver
 }
 
 #[test]
+fn turning_listed_users_only_on_ends_just_the_logons_of_unlisted_users() {
+    let mut node = restart_with(TestSequencer::new(Fsync), b"ag");
+    let tenant = Claim { tenant: Some(crate::names::name("a key")), ..claim(b'g', b'g') };
+    let claims = [claim(b'c', b'g'), claim(b'a', b'g'), tenant, Claim::default()];
+    let [unlisted, ..] = claims.map(|claim| log_on(&mut node, claim));
+    node.sequencer.set_listed_users_only(true);
+    assert_ne!(node.send(&command(unlisted, 1, &new_order(1))), Verdict::Stamp);
+    assert_eq!(try_log_on(&mut node, claim(b'c', b'g')), Err(RefusalReason::UserNotListed));
+    node.advance_and_settle();
+    assert_eq!(session_ends(&node), [(unlisted.session, SessionEnd::UserDisabled)]);
+    node.sequencer.set_listed_users_only(false);
+    assert_eq!(try_log_on(&mut node, claim(b'c', b'g')), Ok(()));
+}
+
+#[test]
 fn a_reload_without_capacity_is_stamped_once_the_journal_catches_up() {
     let mut node = restart_with(TestSequencer::new(Fsync), b"ab");
     let [revoked, kept] = [b'a', b'b'].map(|letter| log_on(&mut node, claim(letter, letter)));

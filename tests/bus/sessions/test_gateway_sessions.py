@@ -13,6 +13,7 @@ from seriatim.errors import ConfigError, LogonRefused
 from seriatim.schemas import RefusalReason, RejectReason, Roles
 from seriatim.sequencer.node import Node
 from tests.bus.bus_help import instrument, order, small_config
+from tests.waiting import wait_for
 
 KEYS = {"": b"venue", "desk": b"desk's", "fix": b"gateway's", "control": b"control's"}
 USERS = (
@@ -88,3 +89,21 @@ def test_an_invalid_name_is_refused_at_once(name: object):
 def test_older_logic_versions_refuse_session_names(config: NodeConfig):
     with Node(replace(config, logic_version=5)), pytest.raises(LogonRefused, match="version"):
         Client(as_user(config, "desk"), name="one").connect()
+
+
+def test_a_reload_replaces_listed_users_only_but_not_the_session_expiry(config: NodeConfig):
+    fix = as_user(config, "fix")
+    with Node(config) as node:
+        with Client(fix, on_behalf_of="new") as listed, Client(fix, on_behalf_of="somebody") as unlisted:
+            node.reload(replace(config, listed_users_only=True, users=(*USERS, User("new", b"new key", Roles.TRADE))))
+            with pytest.raises(LogonRefused):
+                wait_for(lambda: len(unlisted.poll()))
+            listed.call(order(1))
+        with pytest.raises(ConfigError, match=r"expiry.* needs a restart"):
+            node.reload(replace(config, session_expiry_ns=1))
+        with pytest.raises(LogonRefused) as error:
+            Client(fix, on_behalf_of="somebody").connect()
+        assert error.value.reason == RefusalReason.USER_NOT_LISTED
+        node.reload(config)
+        with Client(fix, on_behalf_of="somebody") as unlisted:
+            unlisted.call(order(1))

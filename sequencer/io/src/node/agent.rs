@@ -188,6 +188,7 @@ impl Agent {
             let names = list.users.names();
             let revoked = self.node.egress.connections.replace_users(list.users);
             self.node.sequencer.replace_users(&names, &list.assigned, revoked.predicate());
+            self.node.sequencer.set_listed_users_only(list.listed_users_only);
             work += 1;
         });
         self.wall_ahead_ns = self.clock.follow_wall();

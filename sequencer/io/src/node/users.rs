@@ -80,6 +80,8 @@ pub struct UserList {
     pub users: Users,
     /// Their ranges of accounts and self-trade groups, validated so that every replica accepts them.
     pub assigned: Vec<Assignment>,
+    /// True if a gateway may log on only for these users.
+    pub listed_users_only: bool,
 }
 
 /// The logons that a new user list ends.
