@@ -5,6 +5,7 @@ pub mod drop_copy;
 mod epoch_settings;
 mod gateway;
 pub mod generation;
+mod listing;
 pub(crate) mod prefetcher;
 mod publish;
 pub mod recipients;
@@ -137,6 +138,8 @@ pub struct Replica {
     probe: Option<Probe>,
     /// No frame after this seq is skipped or probed.
     watched_through: u64,
+    /// See [`Replica::listing_seq`]. Not replicated.
+    listing_seq: u64,
 }
 
 impl Replica {
@@ -388,6 +391,9 @@ impl Replica {
         } else {
             if let Some(probe) = self.probe {
                 probe(command);
+            }
+            if listing::is_listing_command(template) {
+                self.listing_seq = frame.seq;
             }
             self.engine.execute(command.session, command.body, &mut self.events);
         }

@@ -15,6 +15,7 @@ HELP = {
         "released seq": "Last sequence number released for execution.",
         "persisted seq": "Last sequence number on disk.",
         "executed seq": "Last sequence number executed.",
+        "listing seq": "Sequence number after which no instrument definition, asset, fee or calendar has changed.",
         "time ns": "Timestamp of the last executed command, as Unix time.",
         "epoch": "Log epoch. It rises with each node start, and skips ahead after a restore.",
         "commands": "Commands accepted into the log.",

@@ -161,6 +161,7 @@ fn load_position(reader: &mut Reader, cluster: &ClusterId) -> Result<Replica, Sn
         epoch_settings: EpochSettings { durability, first_session, session_expiry_ns },
         generation,
         state_hash,
+        listing_seq: seq,
         ..Replica::default()
     })
 }

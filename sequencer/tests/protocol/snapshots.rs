@@ -86,3 +86,11 @@ fn a_corrupt_or_truncated_snapshot_is_refused() {
     }
     assert!(Replica::load(&[saved, vec![0]].concat(), &CLUSTER).is_err());
 }
+
+#[test]
+fn the_listing_seq_of_a_loaded_replica_is_that_of_its_snapshot() {
+    let replica = restarted_node().replayed();
+    assert!((1..replica.position().seq).contains(&replica.listing_seq()));
+    let loaded = Replica::load(&replica.save(&CLUSTER), &CLUSTER).unwrap();
+    assert_eq!(loaded.listing_seq(), replica.position().seq);
+}

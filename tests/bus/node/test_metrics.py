@@ -1,10 +1,22 @@
 """Node metrics."""
 
+import struct
 from collections import Counter
 
 from seriatim.client import Client
 from seriatim.metrics.counters import Counts, counts
-from seriatim.schemas import CancelOrder
+from seriatim.schemas import (
+    AmendInstrument,
+    AssignCalendar,
+    CancelOrder,
+    DefineAsset,
+    DefineFundedInstrument,
+    DefineInstrument,
+    DelistInstrument,
+    SetCalendar,
+    SetFees,
+    decode,
+)
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import counters, order
 from tests.waiting import wait_for
@@ -72,3 +84,13 @@ def test_sink_metrics_are_scoped_to_their_venue():
             sink_counts.write()
         assert [count.value for count in counts("/dev/shm/one")] == [1]
         assert [count.value for count in counts("/dev/shm/two")] == [2]
+
+
+def test_the_listing_seq_follows_even_rejected_listing_commands_but_not_orders(venue: SupervisedNode, client: Client):
+    instruments = DefineInstrument, DefineFundedInstrument, AmendInstrument, DelistInstrument
+    for kind in (*instruments, DefineAsset, SetFees, SetCalendar, AssignCalendar):
+        header = struct.pack("<HH", kind.BLOCK_LENGTH, kind.TEMPLATE_ID) + order(1).encode()[4:8]
+        seq = client.call(decode(header + bytes(kind.BLOCK_LENGTH)))["seq"][0]
+        later = client.call(order(1))["seq"][0]
+        wait_for(lambda later=later: counters(venue.aeron_dir)["checked seq"] >= later)
+        assert counters(venue.aeron_dir)["listing seq"] == seq, kind

@@ -11,7 +11,7 @@ use std::sync::LazyLock;
 use std::sync::atomic::{AtomicI64, Ordering};
 
 /// Labels of the node-wide counters.
-const LABELS: [&str; 32] = [
+const LABELS: [&str; 33] = [
     "stamped seq",
     "released seq",
     "persisted seq",
@@ -44,6 +44,7 @@ const LABELS: [&str; 32] = [
     "orders cancelled",
     "orders changed",
     "trades",
+    "listing seq",
 ];
 
 /// The latency stages that involve the journal.
@@ -138,6 +139,7 @@ impl Counters {
             statistics.cancelled.0,
             statistics.changed.0,
             statistics.trades.0,
+            replica.listing_seq(),
         ];
         write(&self.addresses, values.into_iter());
     }
@@ -154,6 +156,7 @@ impl Counters {
             "sessions" => Some(u64::from(replica.sessions().count())),
             "live orders" => Some(replica.engine().live_orders()),
             "outcome hash" => Some(replica.engine().outcome_hash()),
+            "listing seq" => Some(replica.listing_seq()),
             "checked hash" => Some(hash),
             "checked sum" => Some(position.seq ^ hash),
             "wall clock ahead ns" => Some(wall_ahead_ns as u64),
