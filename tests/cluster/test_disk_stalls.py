@@ -6,9 +6,11 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 import pytest
+from prometheus_client import CollectorRegistry
 
 from seriatim.client import Client
 from seriatim.cluster.clients import client_config
+from seriatim.tools.metrics import CounterCollector
 from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.venue.supervisor.driver import supervised_driver
 from tests.bus.bus_help import instrument, order
@@ -96,3 +98,28 @@ def test_a_leader_whose_disk_hangs_keeps_committing_and_hands_over_once(venue: V
         assert cluster.leader() is not leader
     wait_for(lambda: min(terms(cluster)) > max(before))
     assert terms(cluster) == [term + 1 for term in before]
+
+
+def slow_commits(member: SupervisedMember) -> float:
+    """The number of commits above the limit of the alert `DiskSlow`, in the series that it reads."""
+    registry = CollectorRegistry()
+    registry.register(CounterCollector(member.aeron_dir))
+    fast, total = (
+        registry.get_sample_value("seriatim_node_stage_seconds_bucket", {"stage": "commit", "le": bound})
+        for bound in ("0.02", "+Inf")
+    )
+    return total - fast
+
+
+def test_the_leader_and_its_followers_export_their_slow_commits(venue: Venue):
+    cluster, client = venue
+    before = {member: slow_commits(member) for member in cluster.members}
+
+    def are_counted() -> bool:
+        with hanging(*cluster.members):
+            client.submit(order(next(ORDER_IDS)))
+            time.sleep(0.1)
+        client.wait_all()
+        return all(slow_commits(member) >= count + 3 for member, count in before.items())
+
+    wait_for(are_counted)

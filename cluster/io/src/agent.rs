@@ -92,6 +92,9 @@ impl MemberDuty<'_> {
         let mut work = agent.duty_cycle(now, disk, control)?;
         self.is_back_pressured = agent.send_offers();
         agent.transmit_published();
+        if let Some(latency_ns) = disk.latency_ns.take() {
+            agent.reporter.commits.commit.add(latency_ns, 1);
+        }
         disk.end_cycle(now.steady_ns, work, agent.member.node().is_some());
         if work == 0 && is_parking || now.steady_ns >= self.housekeeping_ns {
             self.housekeeping_ns = now.steady_ns + HOUSEKEEPING_INTERVAL_NS;
@@ -123,8 +126,8 @@ fn run_cycles(duty: &mut OnDuty<MemberDuty>, files: &WalFiles) -> Result<Infalli
         let (now, is_parking) = (now(), duty.agent.idle.strategy.is_parking());
         let work = duty.cycle(now, is_parking)?;
         if let Some(record) = duty.disk.inline.take() {
-            let mut written = Ok(());
-            let relieved = duty.blocking(|| written = files.write(&record));
+            let mut written = Ok(0);
+            let relieved = duty.blocking(|| written = disk::timed_write(files, &record));
             duty.disk.written_inline(record, written).map_err(|error| Err(wal_error(error)))?;
             relieved?; // second, so that no other exit hides a failed flush
         } else if work == 0 && is_parking {

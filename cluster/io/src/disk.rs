@@ -7,6 +7,7 @@ use cluster::ports::Storage;
 use journal::record::PAGE_BYTES;
 use journal::ring::{Location, PUBLISHED_BLOCKS_MAX, Record};
 use journal_io::WalFiles;
+use sequencer_io::clock::steady_ns;
 use std::io;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
@@ -22,6 +23,9 @@ enum Request {
     Write(Record),
     Publish(Location),
 }
+
+/// A durable record, and the nanoseconds that its write took.
+type Written = (Record, i64);
 
 /// The state of a member's disk, shared by the agent, the disk thread and the thread that checkpoints.
 #[derive(Default)]
@@ -40,10 +44,12 @@ pub struct DiskState {
 pub struct Disk<'a> {
     state: &'a DiskState,
     requests: SyncSender<Request>,
-    written: Receiver<Record>,
+    written: Receiver<Written>,
     /// A record that the agent must write after its duty cycle.
     pub inline: Option<Record>,
-    durable: Option<Record>,
+    durable: Option<Written>,
+    /// The write latency of the last durable record, until the agent takes it.
+    pub latency_ns: Option<i64>,
     /// The agent's work since the last record.
     work: usize,
     /// The published blocks that wait for `index_ns`.
@@ -55,7 +61,7 @@ pub struct Disk<'a> {
 pub struct DiskThread<'a> {
     state: &'a DiskState,
     requests: Receiver<Request>,
-    written: SyncSender<Record>,
+    written: SyncSender<Written>,
 }
 
 /// Creates both sides. The queues are preallocated, and hold every request that can be outstanding, so no send blocks.
@@ -63,9 +69,19 @@ pub fn connect(state: &DiskState) -> (Disk<'_>, DiskThread<'_>) {
     let (request_sender, request_receiver) = sync_channel(PUBLISHED_BLOCKS_MAX as usize + 1);
     let (record_sender, record_receiver) = sync_channel(1);
     let published = Vec::with_capacity(PUBLISHED_BLOCKS_MAX as usize);
-    let (inline, durable, work, index_ns) = Default::default();
+    let (inline, durable, latency_ns, work, index_ns) = Default::default();
     (
-        Disk { state, requests: request_sender, written: record_receiver, inline, durable, work, published, index_ns },
+        Disk {
+            state,
+            requests: request_sender,
+            written: record_receiver,
+            inline,
+            durable,
+            latency_ns,
+            work,
+            published,
+            index_ns,
+        },
         DiskThread { state, requests: request_receiver, written: record_sender },
     )
 }
@@ -89,12 +105,12 @@ impl Disk<'_> {
     }
 
     /// Takes the result of writing the [`Disk::inline`] record. If the disk is full, the disk thread tries again.
-    pub fn written_inline(&mut self, record: Record, result: io::Result<()>) -> io::Result<()> {
+    pub fn written_inline(&mut self, record: Record, result: io::Result<i64>) -> io::Result<()> {
         if is_full(&result) {
             self.pass(record);
             return Ok(());
         }
-        result.map(|()| self.durable = Some(record))
+        result.map(|latency_ns| self.durable = Some((record, latency_ns)))
     }
 
     fn pass(&mut self, record: Record) {
@@ -121,7 +137,9 @@ impl Storage for Disk<'_> {
 
     #[inline]
     fn poll_written(&mut self) -> Option<Record> {
-        self.durable.take().or_else(|| self.written.try_recv().ok())
+        let (record, latency_ns) = self.durable.take().or_else(|| self.written.try_recv().ok())?;
+        self.latency_ns = Some(latency_ns);
+        Some(record)
     }
 
     fn publish(&mut self, location: Location) {
@@ -167,15 +185,15 @@ impl DiskThread<'_> {
                 locations.clear();
             }
             if let Some(record) = record {
-                self.retry_while_full(|| files.write(&record))?;
-                let _ = self.written.send(record); // fails only if the agent has ended
+                let latency_ns = self.retry_while_full(|| timed_write(files, &record))?;
+                let _ = self.written.send((record, latency_ns)); // fails only if the agent has ended
                 agent.unpark_local();
             }
         }
         Ok(())
     }
 
-    fn retry_while_full(&self, operation: impl Fn() -> io::Result<()>) -> io::Result<()> {
+    fn retry_while_full<T>(&self, operation: impl Fn() -> io::Result<T>) -> io::Result<T> {
         loop {
             let result = operation();
             let is_full = is_full(&result);
@@ -188,7 +206,13 @@ impl DiskThread<'_> {
     }
 }
 
-fn is_full(result: &io::Result<()>) -> bool {
+/// Writes and flushes a record, and returns the nanoseconds that it took.
+pub fn timed_write(files: &WalFiles, record: &Record) -> io::Result<i64> {
+    let start_ns = steady_ns();
+    files.write(record).map(|()| steady_ns() - start_ns)
+}
+
+fn is_full<T>(result: &io::Result<T>) -> bool {
     matches!(
         result.as_ref().map_err(io::Error::kind),
         Err(io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded | io::ErrorKind::FileTooLarge)

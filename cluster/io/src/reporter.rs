@@ -27,7 +27,7 @@ const CHECKPOINT_WAKE_PERCENT: u64 = 12;
 pub struct Reporter {
     counters: Counters,
     pub statistics: CommandStatistics,
-    commits: CommitTracker,
+    pub commits: CommitTracker,
     /// Steady time at which the detailed counters are next published.
     details_ns: i64,
     /// Steady time before which no further invalid message is logged.
@@ -105,6 +105,13 @@ impl Reporter {
     }
 
     fn publish_counters(&mut self, member: &mut Member, steady_ns: i64) {
+        if steady_ns >= self.details_ns {
+            self.details_ns = steady_ns + DETAILS_INTERVAL_NS;
+            match member.node() {
+                Some(node) => self.counters.publish_details(node, &self.commits, &self.statistics),
+                None => self.counters.publish_stages(&self.commits),
+            }
+        }
         let Some(node) = member.node() else {
             let connection_count = member.connections().map_or(0, |connections| connections.count());
             let wall_ahead_ns = member.consensus.wall_ahead_ns();
@@ -115,10 +122,6 @@ impl Reporter {
         };
         let (wall_ahead_ns, is_intake_stopped) = (member.consensus.wall_ahead_ns(), !self.is_disk_healthy);
         self.counters.publish(node, &self.commits, &self.statistics, wall_ahead_ns, is_intake_stopped);
-        if steady_ns >= self.details_ns {
-            self.details_ns = steady_ns + DETAILS_INTERVAL_NS;
-            self.counters.publish_details(node, &self.commits, &self.statistics);
-        }
     }
 
     fn log_changes(&mut self, member: &mut Member, peers: &mut AeronPeers, control: &Control, steady_ns: i64) {

@@ -172,12 +172,21 @@ impl Counters {
     /// them evicts the node's working set from the cache.
     pub fn publish_details(&self, node: &Node, commits: &CommitTracker, statistics: &CommandStatistics) {
         let refusals = refusal_reasons().map(|(value, _)| node.counts.refusals[value]);
-        let stages = [&commits.gather, &commits.commit, &commits.wake].into_iter().flat_map(LatencyHistogram::values);
         write(
             self.addresses.get(LABELS.len()..).unwrap_or_default(),
-            refusals.chain(stages).chain(statistics.values()),
+            refusals.chain(stage_values(commits)).chain(statistics.values()),
         );
     }
+
+    /// Publishes only the journal's latencies, for a cluster follower.
+    pub fn publish_stages(&self, commits: &CommitTracker) {
+        let first = LABELS.len() + refusal_reasons().count();
+        write(self.addresses.get(first..).unwrap_or_default(), stage_values(commits));
+    }
+}
+
+fn stage_values(commits: &CommitTracker) -> impl Iterator<Item = u64> {
+    [&commits.gather, &commits.commit, &commits.wake].into_iter().flat_map(LatencyHistogram::values)
 }
 
 fn write(addresses: &[*const AtomicI64], values: impl Iterator<Item = u64>) {
