@@ -134,7 +134,7 @@ def test_every_mutant_applies_to_its_source():
 def test_every_mutant_is_detected():
     if shutil.which("cargo") is None:
         pytest.skip("cargo is not installed")
-    results = run_mutants(seeds=2_000)  # the hardest mutant to detect needs about 1,500 seeds
+    results = run_mutants(seeds=4_000)  # the hardest mutant to detect needs about 2,800 seeds
     assert len(results) == len(ALL_MUTANTS)
     assert sum(row["nodes"] == 3 for row in results) >= 10
     assert [row["name"] for row in results if row["seeds"] is None] == []

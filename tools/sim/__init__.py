@@ -135,7 +135,7 @@ def command(
       seriatim sim --real-clients --steps 20000 --seeds 100
       seriatim sim --fix --nodes 3 --seeds 20
       seriatim sim --seed 42 --faults crash,cut --shrink
-      seriatim sim --mutants --seeds 2000
+      seriatim sim --mutants --seeds 4000
     """
     if fix and (mutants or real_clients or durability):
         raise click.UsageError("--fix cannot be combined with --mutants, --real-clients or --durability")
