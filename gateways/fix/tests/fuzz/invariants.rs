@@ -166,7 +166,11 @@ fn check_frames(stream: &[u8]) -> Vec<u8> {
 /// A valid order has its required fields, no field twice, and correct group counts.
 fn check_fields(mut valid_stream: &[u8], profile: &Profile) {
     let (mut parser, mut validator) = (Parser::default(), Validator::default());
-    while let ScanResult::Message(bytes) = find(valid_stream) {
+    loop {
+        while let Some(rest) = valid_stream.strip_prefix(TOO_LONG) {
+            valid_stream = rest;
+        }
+        let ScanResult::Message(bytes) = find(valid_stream) else { break };
         valid_stream = &valid_stream[bytes.len()..];
         let Some(message) = parser.read(bytes).filter(|message| message.kind() == NEW_ORDER) else { continue };
         if validator.validate(&message, &profile.dictionary).is_err() {
