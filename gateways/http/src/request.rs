@@ -24,6 +24,7 @@ pub struct Head {
     headers: Vec<[Range<usize>; 2]>,
     /// False for HTTP/1.0.
     pub is_http_1_1: bool,
+    is_persistent: bool,
 }
 
 impl Head {
@@ -52,6 +53,7 @@ impl Head {
         self.headers.extend(request.headers.iter().map(|header| [range(header.name.as_bytes()), range(header.value)]));
         bytes.clone_into(&mut self.bytes);
         self.headers.iter().for_each(|[name, _]| self.bytes[name.clone()].make_ascii_lowercase());
+        self.is_persistent = self.is_http_1_1 && !self.has_token("connection", "close") && !self.is_websocket();
         *input = rest;
         self.body_decoder().ok_or(RequestError::Malformed).map(Some)
     }
@@ -100,7 +102,7 @@ impl Head {
 
     /// Returns true if another request may follow this one's response.
     pub fn is_persistent(&self) -> bool {
-        self.is_http_1_1 && !self.has_token("connection", "close") && !self.is_websocket()
+        self.is_persistent
     }
 
     /// Returns true for a WebSocket handshake. Offers of other protocols are ignored (RFC 9110, 7.8).
