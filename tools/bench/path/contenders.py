@@ -216,3 +216,11 @@ def measure_closed_loop(contender: Contender, settings: PathSettings, *baselines
     interleave(seconds / 2, trips.measure, *baselines)
     periods.append(contender.load(window, seconds))
     return ClosedLoop(max(periods, key=lambda period: period.per_second), *trips.best())
+
+
+def measure_throughput(contender: Contender, settings: PathSettings) -> ClosedLoop:
+    """Like `measure_closed_loop`, but leave the round trips empty."""
+    contender.load(1, WARM_UP_S)
+    count = COMPARED_PERIODS if settings.with_peer else 1
+    periods = [contender.load(settings.window, settings.seconds) for _ in range(count)]
+    return ClosedLoop(max(periods, key=lambda period: period.per_second), {}, "")

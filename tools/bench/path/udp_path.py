@@ -17,6 +17,7 @@ from seriatim.tools.bench.path.contenders import (
     RoundTrips,
     interleave,
     measure_closed_loop,
+    measure_throughput,
     running_nodes,
     udp_venue,
 )
@@ -29,17 +30,19 @@ def measure_udp(settings: PathSettings, folder: Path, *, with_failover: bool = F
     start = partial(udp_venue, settings, folder)
     # A spinning node would slow the systems with which it takes turns.
     round_trips = partial(_interleaved_round_trips, settings, folder) if settings.idle_mode == "parked" else None
-    with progress("measuring", 3 if settings.with_peer else 1) as advance_to:
+    measure = measure_throughput if round_trips else measure_closed_loop
+    with progress("measuring", 3 if settings.with_peer else 2) as advance_to:
         with start() as own:
-            fields = settings.summary() | measure_closed_loop(own, settings).own_fields()
+            fields = settings.summary() | measure(own, settings).own_fields()
             rates = measure_rates(own, settings)
-        if round_trips and not settings.with_peer:
-            fields |= round_trips()
         if with_failover:
             fields["election_timeout_ms"] = own.cluster.config.election_timeout_ns // 1_000_000
             fields["failover_ms"] = measure_failover(start, KILLS)
         advance_to(1)
-        return compare_with_peer(fields, rates, settings, folder, round_trips)
+        result = compare_with_peer(fields, rates, settings, folder, round_trips)
+        if round_trips and not result.fields["rtt_us"]:  # no peer was measured
+            result.fields.update(round_trips())
+        return result
 
 
 def _interleaved_round_trips(settings: PathSettings, folder: Path, *others: Measurement) -> dict[str, Any]:
