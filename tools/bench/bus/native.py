@@ -4,7 +4,6 @@ Our venue is new in each run, so that its background work never falls into the p
 rest between their runs.
 """
 
-import time
 from collections.abc import Callable
 from contextlib import ExitStack
 from functools import partial
@@ -16,7 +15,7 @@ from seriatim.tools.bench.bus.payloads import Payloads
 from seriatim.tools.bench.load import LoadResult
 from seriatim.tools.bench.path.contenders import JIT_S, PathSettings, running_nodes
 from seriatim.tools.bench.peers.cluster import AERON, build
-from seriatim.tools.bench.peers.replicated import IDLE_STRATEGIES, SWITCHED, EchoCluster, echo_cluster
+from seriatim.tools.bench.peers.replicated import SWITCHED, EchoCluster, echo_cluster, fastest_idle, warm_up
 from seriatim.tools.bench.percentiles import percentiles_us
 from seriatim.venue.runtime.scratch import scratch_folder
 
@@ -49,12 +48,12 @@ def measure_native(nodes: int, transport: str, settings: BusSettings) -> dict[st
 
 
 def _warm_up(peer: EchoCluster, pools: list[Payloads], window: int, seconds: float) -> None:
-    end_s = time.monotonic() + seconds
-    while time.monotonic() < end_s:
-        for idle in IDLE_STRATEGIES:
-            for payloads in pools:
-                peer.publish(idle, payloads.size_bytes, payloads.count_max, window, seconds / 20)
-            peer.publish(idle, pools[0].size_bytes, pools[0].count_max, 1, seconds / 50)
+    def load(idle: str) -> None:
+        for payloads in pools:
+            peer.publish(idle, payloads.size_bytes, payloads.count_max, window, seconds / 20)
+        peer.publish(idle, pools[0].size_bytes, pools[0].count_max, 1, seconds / 50)
+
+    warm_up(load, seconds)
 
 
 def _run_periods(load: Callable[[int, float], LoadResult], settings: BusSettings) -> list[LoadResult]:
@@ -86,16 +85,13 @@ class _TunedPeer:
 
     def __init__(self, peer: EchoCluster, payloads: Payloads, settings: BusSettings) -> None:
         self._peer, self._payloads, self._settings = peer, payloads, settings
-        self.idle_under_load = self._best_idle(settings.window, settings.seconds / 2)
-        self.idle_for_rtt = self._best_idle(1, SHORT_SHARE * settings.seconds / 2)
+        _, self.idle_under_load = fastest_idle(partial(self._load, settings.window, settings.seconds / 2))
+        _, self.idle_for_rtt = fastest_idle(partial(self._load, 1, SHORT_SHARE * settings.seconds / 2))
 
     def run(self) -> Run:
         start_bytes = self._peer.log_bytes
         periods = _run_periods(self._load, self._settings)
         return _run_of(periods, self._peer.log_bytes - start_bytes)
-
-    def _best_idle(self, window: int, seconds: float) -> str:
-        return max(IDLE_STRATEGIES, key=lambda idle: self._load(window, seconds, idle).per_second)
 
     def _load(self, window: int, seconds: float, idle: str | None = None) -> LoadResult:
         idle = idle or (self.idle_under_load if window > 1 else self.idle_for_rtt)

@@ -23,7 +23,14 @@ from seriatim.tools.bench.path.contenders import (
 from seriatim.tools.bench.path.open_loop import PathResult, RateResult, measure_rates, rate_fields
 from seriatim.tools.bench.peers import PeerUnavailableError
 from seriatim.tools.bench.peers.cluster import AERON, build
-from seriatim.tools.bench.peers.replicated import SWITCHED, echo_cluster
+from seriatim.tools.bench.peers.replicated import (
+    IDLE_STRATEGIES,
+    SWITCHED,
+    EchoCluster,
+    echo_cluster,
+    fastest_idle,
+    warm_up,
+)
 from seriatim.venue.runtime.scratch import scratch_folder
 
 KILLS = 3
@@ -97,17 +104,13 @@ def _add_peer(
     return {**own, "cluster": fields}, rates
 
 
-def _measure_throughput(peer: Contender, settings: PathSettings) -> tuple[float, str]:
+def _measure_throughput(peer: EchoCluster, settings: PathSettings) -> tuple[float, str]:
     """Warm up the peer, and try each idle strategy. Return the rate of the fastest one's best period, and its name."""
-    senders = peer.senders()
-
-    def rate(idle: str, seconds: float = settings.seconds) -> float:
-        return senders[idle](settings.window, seconds, None).per_second
-
-    for idle in senders:
-        rate(idle, JIT_S * settings.nodes / len(senders))
-    first, idle = max((rate(idle), idle) for idle in senders)
-    return max([first, *(rate(idle) for _ in range(COMPARED_PERIODS - 1))]), idle
+    jit_s = JIT_S * settings.nodes
+    warm_up(partial(peer.load, settings.window, jit_s / len(IDLE_STRATEGIES), None), jit_s)
+    load = partial(peer.load, settings.window, settings.seconds, None)
+    first, idle = fastest_idle(load)
+    return max([first, *(load(idle).per_second for _ in range(COMPARED_PERIODS - 1))]), idle
 
 
 def _ratios(own: dict[str, Any], peer: dict[str, Any]) -> dict[str, float]:

@@ -105,6 +105,19 @@ class EchoCluster:
         raise PeerUnavailableError(lines[-1] if lines else f"its client exited with {self._client.wait()}")
 
 
+def warm_up(load: Callable[[str], object], seconds: float) -> None:
+    """Call `load` with each idle strategy in turn, for at least `seconds`."""
+    end_s = time.monotonic() + seconds
+    while time.monotonic() < end_s:
+        for idle in IDLE_STRATEGIES:
+            load(idle)
+
+
+def fastest_idle(load: Callable[[str], LoadResult]) -> tuple[float, str]:
+    """Call `load` with each idle strategy, and return the highest rate and its strategy."""
+    return max((load(idle).per_second, idle) for idle in IDLE_STRATEGIES)
+
+
 def buffer_properties() -> dict[str, int]:
     """Aeron's properties for the socket buffers and windows of both contenders, within the kernel's limits."""
     limits = (int(Path(f"/proc/sys/net/core/{name}").read_text()) for name in ("rmem_max", "wmem_max"))
