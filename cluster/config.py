@@ -164,7 +164,7 @@ class ClusterConfig:
 
     def addresses(self) -> set[tuple[str, int]]:
         """The host and port of every listening socket in the cluster."""
-        return {address for node in self.nodes for address in _addresses(node)}
+        return {address for node in self.nodes for address in node_addresses(node)}
 
     def node(self, node_id: int) -> MemberConfig | StandbyConfig:
         """Return the member or standby with this id. Raises ConfigError if there is none."""
@@ -266,10 +266,11 @@ def _read_standby(name: str, table: dict[str, Any], folder: Path) -> StandbyConf
 def _exclusive_resources(member: MemberConfig | StandbyConfig) -> list[str]:
     """Descriptions of the node's addresses and journal, each of which must be unique in the cluster."""
     journal = f"the journal {os.path.normpath(member.journal)} on {member.address[0]}"
-    return [*(f"the address {host}:{port}" for host, port in _addresses(member)), journal]
+    return [*(f"the address {host}:{port}" for host, port in node_addresses(member)), journal]
 
 
-def _addresses(member: MemberConfig | StandbyConfig) -> Iterator[tuple[str, int]]:
+def node_addresses(member: MemberConfig | StandbyConfig) -> Iterator[tuple[str, int]]:
+    """The host and port of each socket on which a node listens."""
     yield member.address
     if isinstance(member, StandbyConfig):
         return

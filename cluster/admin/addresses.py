@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from typing import TypeVar
 
 from seriatim._common.ports import LOOPBACK, free_ports
+from seriatim.cluster.resolution import host_aliases
 from seriatim.errors import ConfigError
 
 T = TypeVar("T")
@@ -44,12 +45,15 @@ class AddressPlan:
         members is incremented until it is not retired. Raises ConfigError.
         """
         hosts = [host.strip("[]") for host in _per_member(self.hosts or [LOOPBACK], self.nodes, "hosts")]
+        aliases = host_aliases([*hosts, *(host for host, _ in retired)])
+        machines = [min(aliases[host]) for host in hosts]
+        retired = {(alias.lower(), port) for host, port in retired for alias in aliases[host]}
         taken = {*self.peer_ports, *self.ingress_ports, *self.recorder_ports, *(port for _, port in retired)}
         taken |= {port + offset for port in self.publisher_ports for offset in (0, 1)}
 
         def ports(given: Sequence[int], default: int, what: str, width: int = 1) -> list[int]:
             chosen = given or ([default] if self.hosts else free_ports(self.nodes, taken, width))
-            return _ports(hosts, chosen, f"{what} ports", width, retired)
+            return _ports(machines, chosen, f"{what} ports", width, retired)
 
         peers = map(address, hosts, ports(self.peer_ports, PEER_PORT, "peer"))
         ingresses = map(_endpoint, hosts, ports(self.ingress_ports, INGRESS_PORT, "ingress"))

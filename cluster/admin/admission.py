@@ -9,6 +9,7 @@ from seriatim.cluster.admin.operations import LeaderClient, check_replaceable, l
 from seriatim.cluster.config import FIRST_STANDBY_ID
 from seriatim.cluster.peer_service.calls import Call, Handler, is_administrator
 from seriatim.cluster.peer_service.protocol import Fields
+from seriatim.cluster.resolution import check_distinct_sockets
 from seriatim.cluster.settings.addresses.entries import (
     REMOVED,
     Kind,
@@ -53,7 +54,7 @@ def admit(
             raise ConfigError(f"there is no member or standby {replaces} to replace; see `seriatim cluster status`")
         inherited = changed[replaces]["addresses"] if replaces else {}
         changed[node_id] = new_entry(held, kind, addresses or inherited) | {"ticket": ticket}
-        with_nodes(keeper.cluster, held | changed)
+        check_distinct_sockets(with_nodes(keeper.cluster, held | changed), [node_id])
         return as_changes(changed) | further
 
     if plan(settings) and replaces is not None and replaces in member_ids(leader):

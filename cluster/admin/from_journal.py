@@ -34,6 +34,7 @@ from seriatim.cluster.hosts.create import TIMEOUTS_MS, TOKENS_NOTE, FirstHost
 from seriatim.cluster.hosts.directory import JOURNAL
 from seriatim.cluster.hosts.setup import write_certificate
 from seriatim.cluster.peer_service.peer_claims import claim_for
+from seriatim.cluster.resolution import check_distinct_sockets
 from seriatim.cluster.settings.inherited import check_operator_key, inherit
 from seriatim.cluster.settings.store import SettingsStore
 from seriatim.cluster.settings.table import SETTINGS_LOGIC_VERSION, Changes
@@ -255,6 +256,7 @@ class Conversion:
         undo = ExitStack()  # never run: `open` removes the whole directory
         init.write_new_file(self._draft, f"{text}\n# Continues a journal; attempt {secrets.token_hex(8)}.\n", undo)
         cluster = load_draft(self._draft)
+        check_distinct_sockets(cluster)
         if host is None:
             init.write_certificates(cluster, undo)
         else:

@@ -13,6 +13,7 @@ from seriatim.cluster.admin.file_edit import load_draft, table_text
 from seriatim.cluster.certificates import Identity, generate, new_request, sign
 from seriatim.cluster.config import CLUSTER_ID_BYTES, ClusterConfig, MemberConfig, StandbyConfig, check_size
 from seriatim.cluster.peer_service.peer_claims import claim_for
+from seriatim.cluster.resolution import check_distinct_sockets
 from seriatim.cluster.settings.addresses.entries import default_paths
 from seriatim.errors import ConfigError
 from seriatim.journal.format.layout import sync_parent
@@ -77,6 +78,7 @@ def init_cluster(
         draft = folder / f"{CLUSTER_FILE}.new"
         write_new_file(draft, text, undo)
         cluster = load_draft(draft)
+        check_distinct_sockets(cluster)
         write_certificates(cluster, undo)
         write_new_file(folder / OPERATOR_KEY_FILE, new_operator_key(), undo, 0o600)
         for member in cluster.members:

@@ -31,6 +31,7 @@ from seriatim.cluster.admin.operations import (
 from seriatim.cluster.authority.new_nodes import new_identity
 from seriatim.cluster.certificates import Identity
 from seriatim.cluster.config import ClusterConfig, MemberConfig, StandbyConfig
+from seriatim.cluster.resolution import check_distinct_sockets
 from seriatim.cluster.settings.addresses.entries import Nodes, last_revision, listed_nodes
 from seriatim.cluster.settings.addresses.text import file_revision, updated
 from seriatim.cluster.settings.table import SETTINGS_LOGIC_VERSION, SettingsNotHeld
@@ -158,7 +159,8 @@ def _join(
         check_replaceable(leader, replaced_id, member_id)
         others = without_node(file, others, "member", replaced_id)
     text = f"{others.rstrip()}\n\n{table_text(f'member.{member_id}', _table(cluster, member_id, settings))}"
-    member = check_text(file, text).member(member_id)
+    check_distinct_sockets(planned := check_text(file, text), [member_id])
+    member = planned.member(member_id)
     if not _is_created(member.journal, cluster, member_id):
         _create(cluster, member, new_identity(cluster, member_id, *signing))
 

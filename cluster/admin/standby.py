@@ -3,6 +3,7 @@
 import contextlib
 import itertools
 import os
+from dataclasses import replace
 from pathlib import Path
 
 from seriatim.cluster.access import ClusterAccess
@@ -12,6 +13,7 @@ from seriatim.cluster.admin.membership import Added, current_text, record
 from seriatim.cluster.admin.operations import LeaderClient
 from seriatim.cluster.authority.new_nodes import new_identity
 from seriatim.cluster.config import FIRST_STANDBY_ID, StandbyConfig, load_cluster, split_address
+from seriatim.cluster.resolution import check_distinct_sockets
 from seriatim.cluster.settings.addresses.entries import default_paths, listed_nodes, nodes_of
 from seriatim.cluster.settings.store import SettingsStore
 from seriatim.errors import ConfigError
@@ -49,6 +51,7 @@ def _add(
     standby_id = next(number for number in ids if f"standby-{number}" not in taken)
     paths = default_paths("standby", standby_id)
     standby = StandbyConfig(id=standby_id, peer=peer, listen=(), **{key: folder / path for key, path in paths.items()})
+    check_distinct_sockets(replace(cluster, standbys=(*cluster.standbys, standby)), [standby_id])
     with contextlib.ExitStack() as undo:
         write_identity(standby, new_identity(cluster, standby_id, *signing), undo)
         # The write-ahead log stays empty: a standby copies blocks to segments.

@@ -13,6 +13,7 @@ from seriatim.cluster.config import split_address
 from seriatim.cluster.hosts.tokens import GET_ANOTHER, check_token, new_tokens, prune, spend
 from seriatim.cluster.peer_service.calls import Call, Handler, is_administrator, is_member
 from seriatim.cluster.peer_service.protocol import Fields, PeerError
+from seriatim.cluster.resolution import node_at
 from seriatim.cluster.settings.addresses.entries import nodes_of
 from seriatim.cluster.settings.addresses.text import render
 from seriatim.cluster.settings.keeper import SettingsKeeper
@@ -106,7 +107,7 @@ class JoinService:
         """The node that the joiner names, or else the one of its kind that has its address. It must be down."""
         cluster, address = self._keeper.cluster, split_address(fields["addresses"]["peer"], "the address")
         nodes = cluster.members if fields["kind"] == "member" else cluster.standbys
-        node_id = fields["replaces"] or next((node.id for node in nodes if node.address == address), None)
+        node_id = fields["replaces"] or node_at(nodes, *address)
         if node_id is None:
             return None
         if node_id in {node.id for node in cluster.nodes if node not in nodes}:

@@ -22,6 +22,7 @@ from seriatim.cluster.hosts.directory import API_KEY_FILE, Host
 from seriatim.cluster.hosts.join import RETRY_S, join_host
 from seriatim.cluster.hosts.setup import HostOptions, existing_host, reserve
 from seriatim.cluster.hosts.tokens import HOUR_NS, VALID_HOURS, Token
+from seriatim.cluster.resolution import node_at
 from seriatim.config import PORT_MAX
 from seriatim.errors import ConfigError
 from seriatim.gateways.http.keys import new_secret
@@ -236,7 +237,7 @@ def _is_of_other_cluster(token: Token, host: Host) -> bool:
 def _check_same_address(host: Host, options: HostOptions) -> None:
     """Only a warning, because a container repeats its command also after its address was edited."""
     name, port = host.node.address
-    if ((options.host or name).strip("[]").lower(), options.peer_port or port) != (name, port):
+    if node_at([host.node], (options.host or name).strip("[]").lower(), options.peer_port or port) is None:
         click.echo(f"Warning: the host exists, and keeps its addresses; change them in {host.file}.", err=True)
 
 
