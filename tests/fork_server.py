@@ -16,6 +16,7 @@ import subprocess
 import sys
 import threading
 import time
+from collections.abc import Sequence
 from importlib import import_module
 from pathlib import Path
 from typing import Any
@@ -50,6 +51,11 @@ def inherited_state(environment: dict[str, str]) -> object:
     return variables, namespaces, limits, os.sched_getaffinity(0), os.nice(0), os.geteuid(), umask
 
 
+def without_safe_path(command: Sequence[Any]) -> list[str]:
+    """A command line without Python's option -P, which the server has itself."""
+    return [os.fsdecode(word) for index, word in enumerate(command) if (index, word) != (1, "-P")]
+
+
 class ForkServer:
     """The caller's side. The server starts with the first request, and exits when its caller does."""
 
@@ -75,7 +81,9 @@ class ForkServer:
 
     def _can_fork(self, call: dict[str, Any]) -> bool:
         command = call["args"]
-        if call["shell"] or not isinstance(command, list | tuple) or [*command[:2]] != [sys.executable, "-m"]:
+        if call["shell"] or not isinstance(command, list | tuple):
+            return False
+        if (command := without_safe_path(command))[:2] != [sys.executable, "-m"]:
             return False
         is_supervised = command[2] == "seriatim" and "--with-parent" in command
         is_eligible = is_supervised or command[2].startswith("seriatim.")
@@ -89,7 +97,7 @@ class ForkServer:
         files = {number: number if given == -1 else given for number, given in streams}
         files |= {number: number for number in call["pass_fds"]}
         request = {
-            "command": [*map(os.fsdecode, call["args"])],
+            "command": without_safe_path(call["args"]),
             "environment": call["env"] or dict(os.environ),
             "directory": os.path.abspath(call["cwd"] or "."),
             "new_session": call["start_new_session"],

@@ -1,11 +1,14 @@
 """Keeps the processes of a venue running, and reports their state."""
 
 import json
+import os
 import re
 import sys
 import time
-from dataclasses import dataclass
+from contextlib import suppress
+from dataclasses import dataclass, field
 
+from seriatim import _build
 from seriatim._common.log import Log
 from seriatim.venue.supervisor.cluster import SupervisedMember
 from seriatim.venue.supervisor.process import SupervisedProcess
@@ -19,6 +22,14 @@ SHOWN_WARNINGS = (
 STOP_TIMEOUT_S = 30.0
 RESTART_DELAY_S = 2.0
 """Delay before a component that has exited is restarted."""
+REINSTALLED = "Seriatim was installed again, so this process restarts with other code; restart `seriatim up`"
+
+
+def _installed_at_ns() -> int:
+    """The time of a file that every installation writes; 0 while it is missing."""
+    with suppress(OSError):
+        return os.stat(_build.__file__).st_mtime_ns
+    return 0
 
 
 @dataclass
@@ -36,6 +47,7 @@ class Component:
     public_log: str = ""
     """The publisher's directory, for a recorder that also runs the publisher."""
     restart_delay_s: float = RESTART_DELAY_S
+    _installed_ns: int = field(default_factory=_installed_at_ns, init=False)
 
     def __post_init__(self) -> None:
         self.supervised.on_log = self._show_warning
@@ -96,6 +108,8 @@ class Component:
             return self.exit_reason != previous_reason
         if now - self.exited_at > self.restart_delay_s:
             self.exited_at, self.restarts = 0.0, self.restarts + 1
+            if _installed_at_ns() != self._installed_ns:
+                log.warning(REINSTALLED, component=self.name)
             self.supervised.spawn()
         return False
 

@@ -10,6 +10,7 @@ from seriatim.cluster.admin.init import CLUSTER_FILE
 from seriatim.metrics.counters import Counts
 from seriatim.venue.components import RESTART_DELAY_S, Component
 from seriatim.venue.file import VenueFile
+from seriatim.venue.runtime.parent import SERVICE_PATH_VARIABLE
 from seriatim.venue.supervisor.process import SupervisedProcess
 from seriatim.venue.supervisor.venue import SupervisedVenue
 
@@ -41,9 +42,9 @@ class ServiceComponent(Component):
 
     @classmethod
     def add_to(cls, venue: SupervisedVenue, name: str, arguments: tuple[str, ...]) -> "ServiceComponent":
-        """Add a copy to a venue. It finds modules in the venue's directory, and its whole log is shown."""
-        path = os.pathsep.join(filter(None, (str(venue.folder.absolute()), os.environ.get("PYTHONPATH"))))
-        process = venue.add(name, SupervisedProcess(arguments, environment={"PYTHONPATH": path}))
+        """Add a copy to a venue. It finds modules in the working and the venue's directory. Its log is shown."""
+        path = os.pathsep.join((os.getcwd(), str(venue.folder.absolute())))
+        process = venue.add(name, SupervisedProcess(arguments, environment={SERVICE_PATH_VARIABLE: path}))
         component = cls(name, process, arguments[1], counts=Counts("supervisor", name, venue.aeron_dir))
         component.forward_log()
         return component

@@ -113,7 +113,9 @@ class Examination(Closeable):
             seqs = [*seqs, 0] if until_seq is None else seqs[: bisect.bisect_right(seqs, until_seq)]
             if len(seqs) > 1:
                 arguments = map(str, (folder, row_bytes, seqs[-1], *seqs[:-1]))
-                self._child = subprocess.Popen([sys.executable, "-m", WORKER_MODULE, *arguments], stdout=self._output)
+                self._child = subprocess.Popen(
+                    [sys.executable, "-P", "-m", WORKER_MODULE, *arguments], stdout=self._output
+                )
                 os.setpriority(os.PRIO_PROCESS, self._child.pid, NICENESS)
                 self._lock = lock.pop_all()
 

@@ -20,7 +20,7 @@ if sys.argv[1] == "terminate":
     os.kill(os.getpid(), signal.SIGTERM)
 print(json.dumps({
     "imported": [name for name in ("colorsys", "graphlib") if name in sys.modules],
-    "title": open("/proc/self/cmdline").read().split("\\0"),
+    "title": open("/proc/self/cmdline").read().replace("-P\\0", "").split("\\0"),
     "files": {n: os.path.isdir(f"/dev/fd/{n}") for n in range(100) if os.path.exists(f"/dev/fd/{n}")},
     "state": [__name__, sys.argv, os.getppid(), os.getsid(0) == os.getpid(), os.environ["COLOUR"], gc.isenabled()],
 }))
@@ -75,7 +75,10 @@ with spare("orphan"):  # it holds this process's output open until it exits
 def results(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Any]:
     folder: Path = tmp_path_factory.mktemp("spares")
     (folder / "child.py").write_text(CHILD)
-    command, buffered = [sys.executable, "-c", PARENT], {**os.environ, "PYTHONUNBUFFERED": ""}
+    command, buffered = (
+        [sys.executable, "-c", PARENT],
+        {**os.environ, "PYTHONUNBUFFERED": "", "PYTHONPATH": str(folder)},
+    )
     parent = subprocess.run(command, cwd=folder, env=buffered, capture_output=True, timeout=TIMEOUT_S, check=False)
     assert (parent.returncode, parent.stderr) == (-signal.SIGKILL, b"")
     return json.loads(parent.stdout)

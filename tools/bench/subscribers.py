@@ -65,6 +65,7 @@ def run_subscribers(port: int, key: str, clients: int, slow_consumers: int) -> I
     """Run `clients` connected subscribers, of which `slow_consumers` never read."""
     command = [
         sys.executable,
+        "-P",
         "-m",
         "seriatim.tools.bench.subscriber_process",
         str(port),

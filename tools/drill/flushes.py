@@ -109,7 +109,7 @@ class FlushRun:
 
     def command(self, fault: str, name: str, *options: str) -> None:
         """Run `seriatim journal NAME`. Raises NodeFailed if that fails."""
-        command = [sys.executable, *program_of(self.mutant), "journal", name, str(self.journal), *options]
+        command = [sys.executable, "-P", *program_of(self.mutant), "journal", name, str(self.journal), *options]
         environment = os.environ | self._environment(fault)
         completed = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
         if completed.returncode:

@@ -300,7 +300,7 @@ class RecoveryWorkers(Closeable):
         return {"error": f"the recovery worker exited with code {stop_worker(child)}"}
 
     def _start(self) -> "subprocess.Popen[str]":
-        command = [sys.executable, "-m", "seriatim.tools.drill.recovery_worker", self._mutant]
+        command = [sys.executable, "-P", "-m", "seriatim.tools.drill.recovery_worker", self._mutant]
         pipe = subprocess.PIPE
         return subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=subprocess.DEVNULL, text=True)
 

@@ -32,7 +32,7 @@ class LoopbackNetwork(Closeable):
     def __init__(self) -> None:
         # A new session shields the child from Ctrl-C, so that it outlasts the members.
         self._child = subprocess.Popen(
-            [sys.executable, "-m", __name__],
+            [sys.executable, "-P", "-m", __name__],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             text=True,

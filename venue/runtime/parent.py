@@ -8,6 +8,8 @@ from contextlib import suppress
 
 PR_SET_PDEATHSIG = 1
 """The prctl(2) option that sets the signal which a process receives when its parent dies."""
+SERVICE_PATH_VARIABLE = "SERIATIM_SERVICE_PATH"
+"""The directories of a service's modules, from `seriatim up`. In PYTHONPATH they could shadow Seriatim's imports."""
 
 
 def die_with_parent(parent_pid: int) -> None:

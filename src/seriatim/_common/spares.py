@@ -66,7 +66,10 @@ def spare(*prefix: str, preload: Sequence[str] = (), **options: Any) -> Iterator
 def start_process(
     command: list[str], *, pass_fds: Sequence[int] = (), env: Mapping[str, str] | None = None, **options: Any
 ) -> subprocess.Popen[Any]:
-    """Like `subprocess.Popen`, but use the oldest matching spare. Its imports have not seen `env`."""
+    """Like `subprocess.Popen`, but use the oldest matching spare. Its imports have not seen `env`.
+
+    A new interpreter gets the option -P, so that it imports nothing from the working directory either.
+    """
     for each in _spares.copy():
         if each.prefix == command[: len(each.prefix)] and each.options == options and _claim(each):
             with suppress(OSError), each.channel:  # the spare may have been killed
@@ -75,6 +78,9 @@ def start_process(
                 each.process.args = command
                 return each.process
             _dismiss(each.process)
+    if sys.executable in command:  # it may follow a launcher
+        index = command.index(sys.executable) + 1
+        command = [*command[:index], "-P", *command[index:]]
     return subprocess.Popen(command, pass_fds=pass_fds, env=env, **options)
 
 

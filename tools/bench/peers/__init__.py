@@ -166,7 +166,10 @@ def _unpack_sdist(peer: Peer, packages: Path) -> None:
 
 
 def _pip(*arguments: str) -> None:
-    output([sys.executable, "-m", "pip", *arguments, "--quiet", "--disable-pip-version-check", "--no-deps"], INSTALL_S)
+    output(
+        [sys.executable, "-P", "-m", "pip", *arguments, "--quiet", "--disable-pip-version-check", "--no-deps"],
+        INSTALL_S,
+    )
 
 
 def _compile(driver: Path, packages: Path) -> None:

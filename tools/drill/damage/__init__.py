@@ -97,6 +97,7 @@ def _worker_results(seeds: range) -> Generator["Result", None, None]:
     """Check the seeds in a child process, and start a new one whenever a fault kills it."""
     from seriatim.tools.drill.damage.checker import Result, check_seed  # noqa: PLC0415 - loads the engine
 
+    os.environ["PYTHONSAFEPATH"] = "1"  # multiprocessing runs `python -c`, and cannot be given the option -P
     while seeds:
         with memory_folder() as folder:
             pool = ProcessPoolExecutor(1, multiprocessing.get_context("spawn"), os.chdir, (folder,))

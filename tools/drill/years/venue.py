@@ -71,6 +71,6 @@ class DrillVenue(SupervisedVenue):
 def run_command(*arguments: object) -> None:
     """Run a `seriatim` command, as an operator would. Raises NodeFailed."""
     words = list(map(str, arguments))
-    result = subprocess.run([sys.executable, *SERIATIM, *words], capture_output=True, text=True, check=False)
+    result = subprocess.run([sys.executable, "-P", *SERIATIM, *words], capture_output=True, text=True, check=False)
     if result.returncode:
         raise NodeFailed(f"`seriatim {' '.join(words)}` failed: {result.stderr.strip()}")
