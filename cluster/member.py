@@ -35,6 +35,7 @@ from seriatim.cluster.certificates import TlsContext
 from seriatim.cluster.config import ClusterConfig
 from seriatim.cluster.doctor.nodes import serve_doctor
 from seriatim.cluster.host_report import serve_host_reports
+from seriatim.cluster.hosts.probation import Probation
 from seriatim.cluster.hosts.service import JoinService
 from seriatim.cluster.identity import check_identity
 from seriatim.cluster.member_run import MemberRun
@@ -104,6 +105,7 @@ class ClusterMember(NodeLifecycle):
         self._stopping = threading.Event()
         self._scrubber = Scrubber(self._cluster, self.member_id)
         self._copy_counters = CopyCounters(config, self.member_id)
+        self._probation = Probation(cluster, self.member_id)
         self._awaited_index = 0
         """The block that the last catch-up has waited for in vain, or 0."""
         super().__init__()
@@ -119,6 +121,7 @@ class ClusterMember(NodeLifecycle):
             check_channels(self.config.ingress)
             check_unlocked(Path(self.config.journal))
             check_identity(Path(self.config.journal), self.cluster, self.member_id)
+            self._probation.check_start()
             check_clock_before_recovery(self.config)
             self._is_renewed = renew_before_start(self.cluster, self.member_id, self.config.key)
             self._certificate = read_server_certificate(self.config.tls_certificate, self.config.tls_key)
@@ -261,6 +264,7 @@ class ClusterMember(NodeLifecycle):
         if self._keeper.problem and not status["problem"]:
             status = status | {"problem": self._keeper.problem}
         self._service.set_status(status, run.operate)
+        self._probation.check(self._service.foreign_calls)
         self._settings.poll(run)
         self.cluster = self._service.cluster
         run.set_cluster(self.cluster)

@@ -23,7 +23,8 @@ from seriatim.cluster.authority.state import new_authority
 from seriatim.cluster.certificates import SERVER_NAME, Identity, new_request
 from seriatim.cluster.config import CLUSTER_ID_BYTES, ClusterConfig
 from seriatim.cluster.hosts.directory import API_KEY_FILE, JOURNAL, NEW_VENUE_NOTE, Host
-from seriatim.cluster.hosts.setup import HostOptions, setting_up, write_certificate
+from seriatim.cluster.hosts.probation import PROBATION_NOTE, second_venue_error
+from seriatim.cluster.hosts.setup import STATE_FILE, HostOptions, setting_up, write_certificate
 from seriatim.cluster.hosts.tokens import HOUR_NS, VALID_HOURS, Token, entry_name, new_tokens
 from seriatim.cluster.settings.gateways.entries import first_api_key
 from seriatim.cluster.settings.store import SettingsStore
@@ -77,6 +78,9 @@ def create_host(folder: Path, first: FirstHost, api_key: str) -> Host:
         cluster, entries = check_text(folder / CLUSTER_FILE, text), first_api_key(API_KEY_NAME, api_key)
         host = Host(folder, cluster, cluster.member(FIRST_ID))
         operator_key = read_key(host.key_file) + b"\n" if host.key_file.exists() else new_operator_key()
+        if calls := setup.state.get("calls") or first.options.await_calls():
+            setup.save(calls=calls)  # a unit repeats this command, also while the callers restart
+            raise second_venue_error(calls, f"delete {folder / STATE_FILE}")
         setup.save(cluster_id=cluster_id.hex())
         trusted, own, authority_entries = first.certify(cluster_id, FIRST_ID)
         setup.save(is_writing=True)
@@ -89,6 +93,7 @@ def create_host(folder: Path, first: FirstHost, api_key: str) -> Host:
         store.seed(entries | authority_entries | token_entries)
         store.save(TOKENS_NOTE, texts)
         store.save(NEW_VENUE_NOTE, True)
+        store.save(PROBATION_NOTE, {})
         setup.finish(text)
     return host
 

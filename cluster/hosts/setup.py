@@ -21,6 +21,7 @@ from seriatim.cluster.certificates import Identity, check_certificate
 from seriatim.cluster.config import ClusterConfig, StandbyConfig
 from seriatim.cluster.hosts.directory import JOURNAL, Host, find_host
 from seriatim.cluster.listening import local_address
+from seriatim.cluster.peer_service.listener import await_foreign_calls
 from seriatim.errors import ConfigError
 from seriatim.journal import Meta
 from seriatim.journal.format.layout import is_vacant, own_paths, sync_parent
@@ -65,6 +66,10 @@ class HostOptions:
                 f"{name} is {address[0]} on this machine, where no other host reaches it; correct /etc/hosts, or give "
                 "--host an address"
             )
+
+    def await_calls(self) -> str | None:
+        """Listen at this host's peer address for a moment, and describe the calls of a cluster that expects it."""
+        return await_foreign_calls(local_address(self.listen, str(self.addresses(self.host or "")["peer"])))
 
     @property
     def local(self) -> Settings:

@@ -31,6 +31,7 @@ from seriatim.cluster.peer_service.calls import (
     relay,
 )
 from seriatim.cluster.peer_service.intact_blocks import IntactBlocks
+from seriatim.cluster.peer_service.listener import ForeignCalls, peek_hello
 from seriatim.cluster.peer_service.logons import ConnectionLimit, Logon, Logons
 from seriatim.cluster.peer_service.peer_claims import PeerClaims, StandbyClaims
 from seriatim.cluster.peer_service.protocol import (
@@ -46,7 +47,8 @@ from seriatim.cluster.peer_service.protocol import (
     send_message,
 )
 from seriatim.cluster.peer_service.publisher_state import publisher_snapshot_path, publisher_snapshots
-from seriatim.cluster.peer_service.service import MESSAGE_BYTES_MAX, ServerSettings
+from seriatim.cluster.peer_service.service import FOREIGN_CALLS, MESSAGE_BYTES_MAX, ServerSettings
+from seriatim.cluster.peer_service.source import NODE_NAME
 from seriatim.cluster.peer_service.tls import TlsSocket
 from seriatim.errors import ConfigError
 from seriatim.journal import JournalError, Meta
@@ -79,6 +81,8 @@ class PeerServer:
         self._latest: Fields = {"status": {"state": "starting"}, "at": time.monotonic(), "names": settings.names}
         self._logons = Logons(self._journal, self._calls, lambda: self._latest["status"])
         self._handshakes, self._strangers = ConnectionLimit(HANDSHAKES_MAX), ConnectionLimit(STRANGERS_MAX)
+        self._cluster_id = bytes.fromhex(NODE_NAME.findall(min(settings.names))[0][1])
+        self._foreign_calls = ForeignCalls(self._cluster_id)
         self._users: dict[str, ConnectionLimit] = {}
 
     def run(self, listener: socket.socket) -> None:
@@ -132,6 +136,7 @@ class PeerServer:
         with connection:
             try:
                 with self._handshakes.holding(connection):
+                    self._report_foreign_calls(connection, host)
                     chain = connection.handshake()
                 connection.timeout_s = IDLE_TIMEOUT_S
                 if chain:
@@ -147,6 +152,10 @@ class PeerServer:
             except (OSError, PeerError) as error:
                 address = f"{host}:{port}"
                 self._log.warning("the peer service has refused a connection", address=address, error=str(error))
+
+    def _report_foreign_calls(self, connection: TlsSocket, host: str) -> None:
+        if calls := self._foreign_calls.add(peek_hello(connection.fd), host, time.monotonic()):
+            self._log.warning(FOREIGN_CALLS, calls=calls)
 
     def _serve_node(self, connection: TlsSocket, tls: TlsContext, chain: list[bytes]) -> None:
         names = [name for leaf in certificates.parse(as_pem(chain[0]).encode()) for name in leaf.names]

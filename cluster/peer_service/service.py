@@ -3,7 +3,6 @@ interpreter, and a corrupt page cannot crash the member.
 """
 
 import contextlib
-import errno
 import json
 import socket
 import subprocess
@@ -22,6 +21,7 @@ from seriatim.cluster.config import ClusterConfig, MemberConfig, StandbyConfig, 
 from seriatim.cluster.listening import local_address
 from seriatim.cluster.peer_addresses import PeerAddresses
 from seriatim.cluster.peer_service.calls import Call, Caller, Handler, is_administrator, serve_calls
+from seriatim.cluster.peer_service.listener import listen
 from seriatim.cluster.peer_service.protocol import Fields
 from seriatim.cluster.peer_service.watchers import Watchers
 from seriatim.errors import ConfigError
@@ -31,6 +31,7 @@ MESSAGE_BYTES_MAX = 1 << 16
 BIND_TIMEOUT_S = 10.0
 """How long to retry the bind: on a busy machine, a killed member's child may still hold the address."""
 RESTART_INTERVAL_S = 1.0
+FOREIGN_CALLS = "another cluster keeps calling; if this host was its member, stop this second venue"
 SERVER_MODULE = "seriatim.cluster.peer_service.server"
 SERVER_OPTIONS: dict[str, Any] = {"stdin": subprocess.DEVNULL, "stdout": subprocess.DEVNULL, "process_group": 0}
 """A separate process group shields the child from Ctrl-C. `setsid` would too, but the kernel's autogrouping would then
@@ -77,6 +78,8 @@ class PeerService(Closeable):
         """The handlers of calls, by name."""
         self.host_reports: dict[str, Callable[[], Any]] = {}
         """Further fields for `cluster status`, which are computed on request."""
+        self.foreign_calls: str | None = None
+        """A description of another cluster's calls, if the last `set_status` has received one."""
         self._operate: OperatorRequestHandler | None = None
         self._operation_lock = threading.Lock()
         self._watchers = Watchers()
@@ -126,11 +129,13 @@ class PeerService(Closeable):
         It also forwards the child's log, passes an operator's requests to `operate`, reads a changed cluster file,
         takes over the connections of failure detectors, and restarts a child that has died.
         """
-        self.status, self._operate = status, operate
+        self.status, self._operate, self.foreign_calls = status, operate, None
         self.addresses.update(status)
         with contextlib.suppress(OSError):
             while (received := socket.recv_fds(self._channel, MESSAGE_BYTES_MAX, 1))[0]:
                 details, fds = json.loads(received[0]), received[1]
+                if details.get("event") == FOREIGN_CALLS:
+                    self.foreign_calls = details["calls"]
                 if "event" in details:
                     self._log.warning(details.pop("event"), **details)
                 elif fds:
@@ -165,18 +170,11 @@ class PeerService(Closeable):
 
 
 def _listen(member: MemberConfig | StandbyConfig) -> socket.socket:
-    deadline = time.monotonic() + BIND_TIMEOUT_S
     local = local_address(member.listen, member.peer)
-    host, _, port = local.rpartition(":")
-    while True:
-        try:
-            family = socket.AF_INET6 if host.startswith("[") else socket.AF_UNSPEC
-            family, *_, address = socket.getaddrinfo(host.strip("[]"), port, family, socket.SOCK_STREAM)[0]
-            return socket.create_server(address, family=family, dualstack_ipv6=address[0] == "::")
-        except OSError as error:
-            if error.errno != errno.EADDRINUSE or time.monotonic() > deadline:
-                raise ConfigError(
-                    f"member {member.id} cannot listen on {local}: {error.strerror}. Check that it is an address "
-                    "of this machine (or else set `listen`), and that the member is not running already"
-                ) from None
-        time.sleep(0.02)
+    try:
+        return listen(local, BIND_TIMEOUT_S)
+    except OSError as error:
+        raise ConfigError(
+            f"member {member.id} cannot listen on {local}: {error.strerror}. Check that it is an address "
+            "of this machine (or else set `listen`), and that the member is not running already"
+        ) from None

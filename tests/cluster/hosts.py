@@ -138,7 +138,8 @@ class Hosts(ExitStack):
         """Its timeouts are long, so that a loaded machine causes no elections."""
         host = self.add()
         arguments = host.folder, "--host=127.0.0.1", *host.port_options(), *options, "--json"
-        result = json.loads(output_of("cluster", "create", *arguments))
+        with patch("seriatim.cluster.peer_service.listener.SILENCE_S", 0):  # nobody calls a new port
+            result = json.loads(output_of("cluster", "create", *arguments))
         host.id, self.tokens, self.api_key = result["id"], result["tokens"], result["key"]
         text = re.sub("(election-timeout-ms =).*", r"\1 2000", host.file.read_text())
         host.file.write_text(re.sub("(stall-timeout-ms =).*", r"\1 20000", text))

@@ -53,6 +53,7 @@ def test_a_spent_token_serves_only_its_host_until_that_votes():
     assert prune(spent, 200, [1, 2]) == prune(spent, 99 + RESUME_NS, [1]) == {entry_name(SECRET): None}
 
 
+@patch("seriatim.cluster.peer_service.listener.SILENCE_S", 0)
 def test_create_can_be_repeated_and_overwrites_nothing(tmp_path: Path):
     folder, other, tokens = tmp_path / "venue", tmp_path / "other", tmp_path / "tokens"
     options = "--host=127.0.0.1", "--peer-port", *free_ports(1), "--token-dir", tokens, "--json"
@@ -64,6 +65,7 @@ def test_create_can_be_repeated_and_overwrites_nothing(tmp_path: Path):
     assert [(tokens / f"{number}.token").read_text().strip() for number in (1, 2)] == json.loads(created)["tokens"]
     assert not any(file.stat().st_mode & 0o077 for glob in ("*key*", "*.token") for file in tmp_path.rglob(glob))
     assert "tokens of an earlier cluster" in error_of("cluster", "create", other, *options)
+    assert "has not finished" in error_of("up", other, "--aeron-dir", tmp_path / "driver", "--http=invalid")
     assert "omit nodes" in error_of("up", folder, "--nodes=3", "--aeron-dir", tmp_path / "driver")
     token = "--token-file", tokens / "1.token", "--timeout=0"
     assert "no member has admitted" in error_of("cluster", "join", other, *token)

@@ -20,6 +20,7 @@ from seriatim.cluster.config import MemberConfig
 from seriatim.cluster.hosts.create import FirstHost, create_host, unused_tokens
 from seriatim.cluster.hosts.directory import API_KEY_FILE, Host
 from seriatim.cluster.hosts.join import RETRY_S, join_host
+from seriatim.cluster.hosts.probation import second_venue_error
 from seriatim.cluster.hosts.setup import HostOptions, existing_host, reserve
 from seriatim.cluster.hosts.tokens import HOUR_NS, VALID_HOURS, Token
 from seriatim.cluster.resolution import node_at
@@ -99,12 +100,15 @@ def create_command(
     first = FirstHost(options=options, tokens=tokens, valid_ns=round(valid_hours * HOUR_NS), ca=ca, ca_key=ca_key)
     if has_journal_to_continue(folder):
         options.check_own(settings["host"])
+        if calls := options.await_calls():
+            raise second_venue_error(calls, "repeat this command")
         set_up_logs(as_json)
         create_from_journal(folder, first)
         connect_gateways(folder)
     if host := existing_host(folder):
         _check_same_address(host, options)
     elif token_dir and any(token_dir.glob("*.token")):
+        reserve(folder)
         raise ConfigError(
             f"{token_dir} has the tokens of an earlier cluster. If this host has lost its disk, use `seriatim cluster "
             "join`; for a new cluster, delete them"
