@@ -42,6 +42,7 @@ from seriatim.cluster.member_run import MemberRun
 from seriatim.cluster.peer_service.calls import Handler, is_administrator
 from seriatim.cluster.peer_service.logons import USER_CALL, user_handler
 from seriatim.cluster.peer_service.service import PeerService
+from seriatim.cluster.removal import RemovalWatch, check_not_removed
 from seriatim.cluster.settings.addresses.file import AddressFile
 from seriatim.cluster.settings.commands import commit_change
 from seriatim.cluster.settings.gateways.service import GatewayService
@@ -122,6 +123,7 @@ class ClusterMember(NodeLifecycle):
             check_unlocked(Path(self.config.journal))
             check_identity(Path(self.config.journal), self.cluster, self.member_id)
             self._probation.check_start()
+            check_not_removed(self.cluster, self.member_id, self.config.key)
             check_clock_before_recovery(self.config)
             self._is_renewed = renew_before_start(self.cluster, self.member_id, self.config.key)
             self._certificate = read_server_certificate(self.config.tls_certificate, self.config.tls_key)
@@ -150,6 +152,7 @@ class ClusterMember(NodeLifecycle):
         self._user_files = UserFiles(keeper, self.config, self._files)
         self._settings = LoggedSettings(keeper, self._user_files, AddressFile(keeper))
         serve_node_changes(keeper)
+        self._removal = RemovalWatch(keeper, self.config.key)
         Renewal(keeper, self._certificates, self.config, is_renewed=self._is_renewed)
         served, own = self.config.tls_certificate, self.cluster.member(self.member_id).certificate
         Rotation(keeper, self._certificates, has_clients=served is not None and read_pem(served) == read_pem(own))
@@ -263,6 +266,8 @@ class ClusterMember(NodeLifecycle):
             status = status | {"needs_index": needs_index, "waiting": True}
         if self._keeper.problem and not status["problem"]:
             status = status | {"problem": self._keeper.problem}
+        if self._removal.problem:
+            status = status | {"problem": self._removal.problem}
         self._service.set_status(status, run.operate)
         self._probation.check(self._service.foreign_calls)
         self._settings.poll(run)

@@ -30,6 +30,10 @@ class AuthenticationFailed(PeerError):
     """A peer service was reached, but one end has refused the other's certificate or key."""
 
 
+class NodeRemoved(PeerError):
+    """A peer has refused the certificate of a node that was removed or replaced."""
+
+
 class ChainConflict(PeerError):
     """A peer's blocks are valid, but the hash chain does not link them to this journal's."""
 

@@ -20,6 +20,7 @@ from seriatim._core import certificates
 from seriatim._reload.apply import apply_for_member
 from seriatim.auth.certificates import as_pem
 from seriatim.cluster.certificates import TlsContext, tls_context
+from seriatim.cluster.config import certificate_name
 from seriatim.cluster.peer_service.calls import (
     OPERATIONS,
     START_TIMEOUT_S,
@@ -40,6 +41,7 @@ from seriatim.cluster.peer_service.protocol import (
     RESPONSE_BYTES_MAX,
     AuthenticationFailed,
     Fields,
+    NodeRemoved,
     NotSupplied,
     PeerError,
     join_values,
@@ -50,6 +52,8 @@ from seriatim.cluster.peer_service.publisher_state import publisher_snapshot_pat
 from seriatim.cluster.peer_service.service import FOREIGN_CALLS, MESSAGE_BYTES_MAX, ServerSettings
 from seriatim.cluster.peer_service.source import NODE_NAME
 from seriatim.cluster.peer_service.tls import TlsSocket
+from seriatim.cluster.settings.addresses.entries import nodes_of, removal_text
+from seriatim.cluster.settings.store import SettingsStore
 from seriatim.errors import ConfigError
 from seriatim.journal import JournalError, Meta
 from seriatim.journal.conversion import whole_log_end
@@ -74,6 +78,7 @@ class PeerServer:
         self._journal = Path(settings.journal)
         self._tls_files = Path(settings.certificate), Path(settings.key), Path(settings.ca)
         self._tls = tls_context(*self._tls_files, is_server=True)
+        self._store = SettingsStore(self._journal)
         self._blocks = IntactBlocks(self._journal, BATCH_BYTES)
         self._claims = PeerClaims(self._journal)
         self._standby_claims = StandbyClaims(self._journal)
@@ -145,7 +150,7 @@ class PeerServer:
                     self._serve_user(connection, logon)
             except (ConnectionError, TimeoutError):
                 pass
-            except (AuthenticationFailed, NotSupplied) as error:
+            except (AuthenticationFailed, NodeRemoved, NotSupplied) as error:
                 self._log.warning("the peer service has refused a key", address=f"{host}:{port}", error=str(error))
                 with contextlib.suppress(OSError):
                     send_message(connection, {"error": str(error), "kind": type(error).__name__})
@@ -159,7 +164,13 @@ class PeerServer:
 
     def _serve_node(self, connection: TlsSocket, tls: TlsContext, chain: list[bytes]) -> None:
         names = [name for leaf in certificates.parse(as_pem(chain[0]).encode()) for name in leaf.names]
-        bytes_max = RESPONSE_BYTES_MAX if is_member(self._authorize(names)) else REQUEST_BYTES_MAX
+        try:
+            bytes_max = RESPONSE_BYTES_MAX if is_member(self._authorize(names)) else REQUEST_BYTES_MAX
+        except NodeRemoved:
+            connection.deadline = time.monotonic() + HANDSHAKE_TIMEOUT_S
+            with self._strangers.holding(connection):  # closing with an unread request could discard the response
+                receive_message(connection.recv_into, REQUEST_BYTES_MAX)
+            raise
         while True:
             request, _ = receive_message(connection.recv_into, bytes_max)
             if tls.ca != self._tls.ca and not certificates.trusts((tls := self._tls).ca, as_pem(*chain).encode()):
@@ -200,6 +211,9 @@ class PeerServer:
         """Return the certificate's owner. Raises PeerError if it is not in the cluster file."""
         listed = self._latest["names"]
         if not any(name in listed for name in names):
+            for node_id in (held := nodes_of(self._store.read())):
+                if certificate_name(self._cluster_id, node_id) in names and (removal := removal_text(held, node_id)):
+                    raise NodeRemoved(removal)
             raise PeerError("its certificate does not belong to a member of this cluster")
         return min(Caller(*listed[name]) for name in names if name in listed)
 

@@ -20,6 +20,7 @@ from seriatim.cluster.peer_service.protocol import (
     RESPONSE_BYTES_MAX,
     AuthenticationFailed,
     Fields,
+    NodeRemoved,
     NotSupplied,
     PeerError,
     receive_message,
@@ -181,6 +182,8 @@ class Source(Closeable):
             raise _peer_error(error) from None
         if fields.get("kind") == AuthenticationFailed.__name__:
             raise AuthenticationFailed(fields.get("error"))
+        if fields.get("kind") == NodeRemoved.__name__:
+            raise NodeRemoved(fields.get("error"))
         if "error" in fields:
             raise ERRORS.get(fields.get("kind", ""), NotSupplied)(fields["error"])
         return fields, payload

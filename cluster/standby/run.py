@@ -30,6 +30,7 @@ from seriatim.cluster.host_report import serve_host_reports
 from seriatim.cluster.peer_service.logons import USER_CALL, user_handler
 from seriatim.cluster.peer_service.service import PeerService
 from seriatim.cluster.peer_service.source import Stopped
+from seriatim.cluster.removal import RemovalWatch, check_not_removed
 from seriatim.cluster.settings.addresses.file import AddressFile
 from seriatim.cluster.settings.keeper import SettingsKeeper
 from seriatim.cluster.settings.users.entries import entries_of
@@ -55,7 +56,7 @@ class Standby(Closeable):
     """A standby. It rereads the cluster file to follow membership changes. A context manager.
 
     `config` has its journal, the operator's key and the retention policy. Raises ConfigError if the journal is not this
-    standby's or its address cannot be used, and `JournalLocked`.
+    standby's or its address cannot be used, MemberUnfit if it was removed, and `JournalLocked`.
     """
 
     def __init__(
@@ -64,6 +65,7 @@ class Standby(Closeable):
         self._config, self._cluster, self._id = config, cluster, standby_id
         check_unlocked(config.journal)
         _check_journal(config.journal, self._cluster, standby_id)
+        check_not_removed(cluster, standby_id, config.key)
         self._stop = threading.Event()
         self._warnings = ThrottledLog("seriatim.standby")
         self._state, self._position = "starting", START
@@ -79,6 +81,7 @@ class Standby(Closeable):
             self._certificates = stack.enter_context(NodeCertificates(self._service, standby_id, threading.RLock()))
             self._keeper = stack.enter_context(SettingsKeeper(self._service, standby_id))
             AddressFile(self._keeper)
+            RemovalWatch(self._keeper, config.key)
             self._service.handlers[USER_CALL] = user_handler(self._keeper.await_change, lambda: entries_of(config))
             serve_host_reports(self._keeper, config.aeron_dir)
             Renewal(self._keeper, self._certificates, config, is_renewed=is_renewed)

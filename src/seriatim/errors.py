@@ -53,7 +53,7 @@ class NodeFailed(SeriatimError):
 
 
 class MemberUnfit(NodeFailed):
-    """A cluster member's journal has lost acknowledged blocks, or has a different history. It must not rejoin."""
+    """A cluster's node has lost acknowledged blocks, has a different history, or was removed. It must not rejoin."""
 
 
 class OperationRefused(SeriatimError):

@@ -23,6 +23,7 @@ from seriatim.cluster.hosts.join import RETRY_S, join_host
 from seriatim.cluster.hosts.probation import second_venue_error
 from seriatim.cluster.hosts.setup import HostOptions, existing_host, reserve
 from seriatim.cluster.hosts.tokens import HOUR_NS, VALID_HOURS, Token
+from seriatim.cluster.removal import check_not_removed
 from seriatim.cluster.resolution import node_at
 from seriatim.config import PORT_MAX
 from seriatim.errors import ConfigError
@@ -180,7 +181,8 @@ def join_command(
         anew = f"To join anew, stop it, and move all files out of {host.node.journal}"
         if is_other_cluster or replaces == host.node.id or is_standby == isinstance(host.node, MemberConfig):
             raise ConfigError(f"{_describe(host)}. {anew}")
-        if not as_json:  # a host cannot know that it was removed while it was down
+        check_not_removed(host.cluster, host.node.id)
+        if not as_json:  # it may have been removed, and reach no peer
             print(f"This host has joined before, so the token was not presented. {anew}.")
     else:
         reserve(folder)

@@ -64,6 +64,13 @@ def removal(nodes: Nodes, node_id: int) -> Nodes:
     return {node_id: old | new_entry(nodes, REMOVED, old.get("addresses", {}))}
 
 
+def removal_text(nodes: Nodes, node_id: int) -> str:
+    """A description of a node's removal; empty if it has not been removed."""
+    if (entry := nodes.get(node_id, {})).get("kind") != REMOVED:
+        return ""
+    return f"node {node_id} has been {'replaced in' if entry.get('is_replaced') else 'removed from'} the cluster"
+
+
 def default_paths(kind: str, node_id: int) -> dict[str, str]:
     """The keys that name a node's files, on a machine that has not chosen others."""
     files = {"journal": "journal", "certificate": "certificate.pem", "key": "key.pem"}
