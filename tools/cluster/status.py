@@ -4,6 +4,7 @@ import sys
 from pathlib import Path
 
 import click
+from rich.text import Text
 
 from seriatim.cluster.access import (
     CannotConnect,
@@ -15,7 +16,7 @@ from seriatim.tools.cluster.status_hosts import show_hosts
 from seriatim.tools.options.cluster_access import cluster_argument, operator_key_option
 from seriatim.tools.options.param_types import Number
 from seriatim.tools.output import emit
-from seriatim.tools.output.tables import console, plain_table, print_line
+from seriatim.tools.output.tables import plain_table, print_line, print_unfolded
 
 NO_LEADER_EXIT_CODE = 3
 """Exit code if no leader responds; other errors use 1 and 2."""
@@ -68,11 +69,12 @@ def status_command(target: str, *, key_file: Path | None, timeout_s: float, as_j
 
 def show_status(status: Status) -> None:
     """Print a row per member, and a line for each problem."""
-    table = plain_table("member", "state", "role", "term", "commit", "seq", "lag")
+    table = plain_table("member", "state", "role", "term", "commit", "seq", "lag", "address", collapse_padding=True)
     for member in (*status["members"], *status["standbys"]):
         numbers = (f"{member[key]:,}" if key in member else "" for key in ("term", "commit", "seq", "lag_commands"))
-        table.add_row(str(member["id"]), member.get("state", "no response"), member.get("role", ""), *numbers)
-    console.print(table)
+        state = member.get("state", "no response"), member.get("role", "")
+        table.add_row(str(member["id"]), *state, *numbers, Text(member["peer"]))
+    print_unfolded(table)
     show_hosts(status)
     for member in status["members"]:
         _show_problems(member, status["members"])

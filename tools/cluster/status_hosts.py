@@ -2,9 +2,11 @@
 
 from datetime import UTC, datetime
 
+from rich.text import Text
+
 from seriatim.auth.certificates import EXPIRY_WARNING
 from seriatim.cluster.status import Status
-from seriatim.tools.output.tables import console, plain_table, print_line
+from seriatim.tools.output.tables import plain_table, print_line, print_unfolded
 
 NEVER_YEAR = 4_000
 """A certificate that is meant never to expire has a date after this."""
@@ -15,14 +17,15 @@ def show_hosts(status: Status) -> None:
     nodes = [node for node in (*status["members"], *status["standbys"]) if "host" in node]
     if not nodes:
         return
-    table = plain_table("member", "release", "logic", "recorder", "publisher", "gateways", "expires")
+    columns = "member", "release", "logic", "recorder", "publisher", "gateways", "expires", "host"
+    table = plain_table(*columns, collapse_padding=True)
     for node in nodes:
-        host = node["host"]
+        host, name = node["host"], Text(node["peer"].rpartition(":")[0])
         versions = host["release"], str(node.get("logic_version_max", ""))
         gateways = " ".join(gateway["kind"] for gateway in host["gateways"])
         followers = map(_follower_text, (host["recorder"], host["publisher"]))
-        table.add_row(str(node["id"]), *versions, *followers, gateways, _date(host["certificate_expires"]))
-    console.print(table)
+        table.add_row(str(node["id"]), *versions, *followers, gateways, _date(host["certificate_expires"]), name)
+    print_unfolded(table)
     for gateway in status["gateways"]:
         lag = "has the current" if gateway["revision"] >= status["settings_revision"] else "lacks the newest"
         place = f"{gateway['listen']} on {gateway['host']}"

@@ -1,5 +1,6 @@
 """Tables and text lines, coloured on a terminal."""
 
+import sys
 from collections.abc import Mapping, Sequence
 from typing import Any
 
@@ -46,6 +47,12 @@ def plain_table(first: str, *others: str, **settings: Any) -> Table:
     for name in others:
         table.add_column(name, justify="left" if name == "unit" else "right", overflow="fold")
     return table
+
+
+def print_unfolded(table: Table) -> None:
+    """Print a table with each cell on one line, even if it is then wider than the terminal."""
+    table.width = console.measure(table, options=console.options.update_width(sys.maxsize)).maximum
+    console.print(table, crop=False)
 
 
 def print_line(text: str) -> None:
