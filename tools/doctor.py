@@ -13,6 +13,7 @@ from seriatim.cluster.access import open_cluster
 from seriatim.cluster.admin.init import CLUSTER_FILE
 from seriatim.cluster.config import load_cluster
 from seriatim.cluster.doctor.finding import Finding, Result
+from seriatim.cluster.doctor.membership import check_membership
 from seriatim.cluster.doctor.nodes import (
     THIS_MACHINE,
     NodeTable,
@@ -45,7 +46,7 @@ def command(venue: str, *, key_file: Path | None, aeron_dir: str, as_json: bool)
 
     VENUE is the directory of a venue or host (default: the current one), a cluster file, or a member's HOST[:PORT].
     The venue may be running. It measures ports, packet size, clocks, flush time, disk space, shared memory, socket
-    buffers and certificates, and contacts only the venue's own addresses.
+    buffers, certificates and a cluster's redundancy, and contacts only the venue's own addresses.
 
     The exit code is 1 if there is a fault. A check that was not possible is listed as unchecked.
 
@@ -85,11 +86,14 @@ def check(venue: str, key_file: Path | None, aeron_dir: str) -> Report:
             cluster = current_cluster(cluster, local[0].id)
             local = [cluster.node(node.id) for node in local]
             beside = list(check_services(path, local)) if path.is_dir() else []
-            return ({THIS_MACHINE: beside} if beside else {}) | check_from_host(cluster, local, aeron_dir)
+            beside += check_membership(cluster, [node.id for node in local])
+            return {THIS_MACHINE: beside} | check_from_host(cluster, local, aeron_dir)
     if is_given("aeron_dir"):
         raise click.UsageError("each host checks its own media driver's directory; omit --aeron-dir")
     access = open_cluster(venue, key_file)
-    return check_from_outside(access.cluster, access.connect)
+    report = check_from_outside(access.cluster, access.connect)
+    report[THIS_MACHINE] += check_membership(access.cluster, (), access.tls)
+    return report
 
 
 def check_services(directory: Path, local: list[NodeTable]) -> Iterator[Finding]:

@@ -220,6 +220,15 @@ groups:
           summary: A member is stopped, unreachable or copying segments, so the cluster tolerates one failure less
           action: Run `seriatim cluster status`, then check the log of the member in the label `peer`.
 
+      - alert: TooFewVoters
+        # The delay gives a new cluster or a replacement time to catch up. MemberDown covers voters that are absent.
+        expr: max by (job) (seriatim_node_cluster_members and on (job, instance) seriatim_node_is_leader == 1) < 3
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: The cluster has fewer than three voters, so it survives no failure
+          action: Run `seriatim cluster status`. Start any learner, or add hosts with `seriatim cluster join`.
+
       - alert: MemberBehind
         # The offset must reach an earlier scrape: a healthy follower is always slightly behind.
         expr: >-

@@ -122,8 +122,9 @@ def test_the_expiry_of_a_certificate_is_found(stopped: Site, days: int, result: 
     expiry = first_expiry(folder / "member-1/certificate.pem")
     assert expiry is not None
     ahead_s = round(expiry.not_after.timestamp() - time.time()) + days * 86_400
-    (finding,) = problems(doctor(stopped.network.launcher(1), folder, clock_ahead_s=ahead_s))
+    redundancy, finding = problems(doctor(stopped.network.launcher(1), folder, clock_ahead_s=ahead_s))
     assert (finding["check"], finding["result"]) == ("certificate", result)
+    assert redundancy["check"] == "redundancy"
 
 
 def test_a_joined_standby_and_its_member_check_each_other(stopped: Site):

@@ -9,6 +9,7 @@ from seriatim.cluster.config import load_cluster
 from seriatim.cluster.removal import find_removal
 from tests.cluster.hosts import Host, Hosts
 from tests.command_line import error_of, output_of
+from tests.doctor_runs import doctor, select
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = [pytest.mark.system, pytest.mark.timeout(400)]
@@ -29,6 +30,8 @@ def test_a_host_that_was_replaced_while_it_was_down_does_not_start(tmp_path: Pat
         wait_for(lambda: find_removal(load_cluster(old.file), old.id))
         assert "node 2 has been replaced" in refused_start(old)
         assert "has been replaced" in error_of("cluster", "join", old.folder, hosts.token())
+        assert select(doctor((), old.file), check="membership", result="fault")
+        assert select(doctor((), first.file), check="redundancy", result="warning")
         first.kill()
         assert "cluster join" in refused_start(old)
 

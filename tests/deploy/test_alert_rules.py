@@ -112,6 +112,7 @@ FAULTS: list[tuple[str, Series, Series]] = [
     ),
     ("MemberDown", CLUSTER, {'a node_peer_connected peer="2"': 0, 'a node_peer_commit_index peer="2"': 0}),
     ("MemberDown", CLUSTER, {'a node_peer_connected peer="2"': 0, "b node_leader_id": 0}),  # deaf, yet healthy
+    *(("TooFewVoters", CLUSTER, {"a node_cluster_members": n, "b node_cluster_members": 3}) for n in (1, 2)),
     ("MemberBehind", CLUSTER, {'a node_peer_commit_index peer="2"': 100 * FAULT_S, "b node_time_seconds": FAULT_S}),
     ("MemberUnhealthy", CLUSTER, {"b node_member_healthy": 0, "b node_intake_stopped": 1}),
     ("MemberClocksDiffer", CLUSTER, {"b node_wall_clock_ahead_seconds": 0.3}),
