@@ -79,6 +79,7 @@ nav:
       - operations/administration.md
       - operations/calendars.md
       - operations/security.md
+      - operations/settings.md
       - operations/reloading.md
       - operations/certificates.md
       - operations/journal.md

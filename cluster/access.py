@@ -19,9 +19,9 @@ from seriatim.cluster.config import ADDRESS, ClusterConfig, load_cluster, split_
 from seriatim.cluster.peer_service.protocol import AuthenticationFailed, Fields, PeerError
 from seriatim.cluster.peer_service.source import Source
 from seriatim.cluster.peer_service.tls import KeyLogon, PeerTls
-from seriatim.cluster.settings.addresses.edits import FileEdits, Membership
 from seriatim.cluster.settings.addresses.entries import Nodes, by_id, last_revision, listed_nodes, with_nodes
 from seriatim.cluster.settings.addresses.text import file_revision
+from seriatim.cluster.settings.addresses.view import FileEdits, Membership
 from seriatim.cluster.status import Status, local_tls, query_members
 from seriatim.errors import ConfigError, NoAnswer, SeriatimError
 

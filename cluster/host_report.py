@@ -12,6 +12,7 @@ from seriatim.cluster.peer_service.protocol import Fields
 from seriatim.cluster.settings.addresses.entries import listed_nodes, nodes_of
 from seriatim.cluster.settings.addresses.text import render
 from seriatim.cluster.settings.keeper import SettingsKeeper
+from seriatim.cluster.settings.reports import host_reports
 from seriatim.errors import ConfigError
 from seriatim.metrics.counters import counts, process_names
 
@@ -53,6 +54,7 @@ def _report(keeper: SettingsKeeper, aeron_dir: str, release: str, _: Call) -> Fi
         "recorder": follower(values.get(("recorder", "seq")), is_expected=bool(recorder)),
         "publisher": follower(values.get(("publisher", "public seq")), is_expected=bool(publisher)),
         "gateways": [{"kind": kind, "name": name} for kind, name in process_names(aeron_dir) if kind in GATEWAYS],
+        "settings": host_reports(keeper.service, aeron_dir),
         **{name: report() for name, report in keeper.service.host_reports.items()},
     }
 

@@ -39,16 +39,14 @@ from seriatim.cluster.hosts.probation import Probation
 from seriatim.cluster.hosts.service import JoinService
 from seriatim.cluster.identity import check_identity
 from seriatim.cluster.member_run import MemberRun
-from seriatim.cluster.peer_service.calls import Handler, is_administrator
 from seriatim.cluster.peer_service.logons import USER_CALL, user_handler
 from seriatim.cluster.peer_service.service import PeerService
 from seriatim.cluster.removal import RemovalWatch, check_not_removed
 from seriatim.cluster.settings.addresses.file import AddressFile
-from seriatim.cluster.settings.commands import commit_change
-from seriatim.cluster.settings.gateways.service import GatewayService
+from seriatim.cluster.settings.differences import Difference
 from seriatim.cluster.settings.keeper import SettingsKeeper
-from seriatim.cluster.settings.listing import record_listing
 from seriatim.cluster.settings.logged import LoggedSettings
+from seriatim.cluster.settings.service import SettingsService
 from seriatim.cluster.settings.users.entries import entries_of
 from seriatim.cluster.settings.users.files import UserFiles
 from seriatim.cluster.settings.users.operator_key import follow_operator_key
@@ -158,9 +156,7 @@ class ClusterMember(NodeLifecycle):
         Rotation(keeper, self._certificates, has_clients=served is not None and read_pem(served) == read_pem(own))
         self._service.handlers[USER_CALL] = user_handler(keeper.await_change, lambda: entries_of(self.config))
         serve_host_reports(keeper, self.config.aeron_dir)
-        self._service.handlers["commit change"] = Handler(partial(commit_change, keeper), is_administrator)
-        GatewayService(keeper)
-        self._service.handlers["record listing"] = Handler(partial(record_listing, keeper), is_administrator)
+        SettingsService(keeper, lambda: self.config)
         JoinService(keeper, self.config.aeron_dir)
         if self._files and (key_file := self._files["key"]):
             follow_operator_key(keeper, key_file, self.config.aeron_dir)
@@ -204,6 +200,9 @@ class ClusterMember(NodeLifecycle):
             self._settings.install(APPLY_TIMEOUT_MS)
             self.config = config
             self._certificates.use(tls)
+
+    def _differences(self) -> list[Difference]:
+        return self._user_files.differences()
 
     def _use_certificates(self, tls: TlsContext) -> None:
         if self._active_run is not None:

@@ -8,9 +8,9 @@ from seriatim._common.log import Log
 from seriatim._common.text_files import read_text
 from seriatim.cluster.config import ClusterConfig
 from seriatim.cluster.file_watch import ClusterFileWatch
-from seriatim.cluster.settings.addresses.edits import FileEdits, Membership
 from seriatim.cluster.settings.addresses.entries import REMOVED, Nodes, by_id, listed_nodes, nodes_of, with_nodes
 from seriatim.cluster.settings.addresses.text import file_revision
+from seriatim.cluster.settings.addresses.view import FileEdits, Membership
 from seriatim.cluster.settings.store import SettingsStore
 from seriatim.cluster.settings.table import Settings
 from seriatim.errors import ConfigError

@@ -51,3 +51,8 @@ def to_millionths(field: str, rate: Decimal) -> int:
 def from_millionths(millionths: int) -> Decimal:
     """Return a fee rate as a fraction without trailing zeros."""
     return EXACT.divide(millionths, 10**RATE_DECIMALS)
+
+
+def rate_text(rate: Decimal) -> str:
+    """A fee rate in percent, as an operator writes it."""
+    return f"{rate.scaleb(2, EXACT).normalize(EXACT):f}%"

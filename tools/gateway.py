@@ -12,8 +12,10 @@ import click
 from seriatim._common.log import Log
 from seriatim._transport.control import Commands
 from seriatim.cluster.clients import venue_config
+from seriatim.cluster.settings.differences import check_applied
 from seriatim.config import ClientConfig
 from seriatim.errors import ConfigError
+from seriatim.gateways.credentials.follower import CredentialFollower
 from seriatim.gateways.fix.gateway import FixGateway
 from seriatim.gateways.fix.settings import LISTEN, MARKET_DATA, FixConfig, read_config
 from seriatim.gateways.fix.status import running
@@ -131,6 +133,7 @@ def run_fix(
     def reload() -> None:
         gateway.reopen_messages()
         gateway.reload(read())
+        check_applied(gateway._follower.differences())
 
     with stop_signals() as stopped, FixGateway(config, _file=file) as gateway:
         reloader = Reloader(
@@ -140,6 +143,8 @@ def run_fix(
             files={"fix": file, "cluster": cluster_file_of(config.venue)},
             certificates=lambda: certificate_files(gateway.config.tls),
             commands=gateway.operations.commands,
+            entries=gateway._follower.entries,
+            differences=gateway._follower.differences,
         )
         with reloader:
             notify_ready()
@@ -209,9 +214,18 @@ def http(
 
     directories: list[KeyDirectory] = []
     commands: Commands = {"clients": lambda name, after: directories[0].clients(name=name, after=after)}
-    run = partial(serve, _file=config_file, _on_keys=directories.append)
+    followers: list[CredentialFollower] = []
+    run = partial(serve, _file=config_file, _on_keys=directories.append, _on_follower=followers.append)
     serve_reloading(
-        "http", run, config, reread_config, file=config_file, parent_exited=parent_exited, commands=commands
+        "http",
+        run,
+        config,
+        reread_config,
+        file=config_file,
+        parent_exited=parent_exited,
+        commands=commands,
+        entries=lambda: followers[0].entries(),  # noqa: PLW0108 - the list is filled later
+        differences=lambda: followers[0].differences(),  # noqa: PLW0108
     )
 
 

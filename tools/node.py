@@ -11,13 +11,16 @@ import click
 from seriatim._common.limits import ORDERS_MAX
 from seriatim._common.spares import spare
 from seriatim.auth.users import read_credentials
+from seriatim.cluster.settings.differences import Difference, check_applied
+from seriatim.cluster.settings.held import node_values
 from seriatim.config import TICK_INTERVAL_NS_MIN, NodeConfig
 from seriatim.journal import JournalError
 from seriatim.journal.storage.bounds import journal_end
+from seriatim.sequencer.node import Node
 from seriatim.sequencer.node.retention import WORKER_MODULE, WORKER_OPTIONS
 from seriatim.tools.options.cluster_tls import required_tls
 from seriatim.tools.options.param_types import ClusterFile, Integer, NonEmptyPath, Number
-from seriatim.tools.options.placement import place_node
+from seriatim.tools.options.placement import Placement, place_node
 from seriatim.tools.options.retention import retention_options
 from seriatim.tools.options.service import service
 from seriatim.tools.options.shared import (
@@ -172,13 +175,32 @@ def command(
         time_jump_max_ns=time_jump_max_s and time_jump_max_s * 1_000_000_000,
         **settings,
     )
+    return run(placement, config, files, parent_exited)
+
+
+def run(
+    placement: Placement, config: NodeConfig, files: dict[str, Path | None], parent_exited: Callable[[], bool]
+) -> dict[str, Any]:
+    """Run the node or member until a stop signal, and return its final state."""
+
+    def differences() -> list[Difference]:
+        return [] if isinstance(node, Node) else node._differences()
 
     def reload() -> None:
-        node.reload(replace(config, **read_credentials(key_file, users_file)))
+        node.reload(replace(config, **read_credentials(files["key"], files["users"])))
+        check_applied(differences())
 
     certificates = list(filter(None, [*placement.certificates, config.tls_certificate]))
-    reloader = Reloader("node", config.aeron_dir, reload, files=files, certificates=lambda: certificates)
-    with spare_children(config, is_member=cluster_file is not None), stop_signals() as stopped, reloader:
+    reloader = Reloader(
+        "node",
+        config.aeron_dir,
+        reload,
+        files=files | {"journal": config.journal},
+        certificates=lambda: certificates,
+        entries=lambda: node_values(node.config),
+        differences=differences,
+    )
+    with spare_children(config, is_member=files["cluster"] is not None), stop_signals() as stopped, reloader:
         with progress("recovering", last_seq(config.journal)) as advance_to:
             node = placement.create(config, on_replay=lambda _, seq: advance_to(seq))
             node.start()

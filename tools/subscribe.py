@@ -96,7 +96,11 @@ def command(
     with (
         connection_config(**connection) as config,
         subscribe(
-            *topics, start=saved.position or start, journal=journal, log=log, config=config if has_config else None
+            *topics,
+            start=saved.position or start,
+            journal=journal,
+            log=log,
+            config=config if has_config or (config.members and not (log or journal)) else None,
         ) as subscription,
         stop_signals() as stopped,
         on_stop(subscription.stop),

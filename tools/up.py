@@ -33,7 +33,6 @@ from seriatim.venue.components import Component, warn
 from seriatim.venue.file import VENUE_FILE, VenueFile, read_venue_file
 from seriatim.venue.host.plan import check_venue_file, plan_host
 from seriatim.venue.host.running import RunningHost
-from seriatim.venue.listing import FIRST_INSTRUMENT
 from seriatim.venue.local_cluster import LeaderActivity, open_cluster
 from seriatim.venue.plan import Addresses, add_options, plan_components
 from seriatim.venue.running import RunningVenue
@@ -189,7 +188,14 @@ def run(running: RunningVenue, secret: str | None, *, is_new: bool, as_json: boo
     with notifying(), stop_signals() as stopped, ExitStack() as stack:
         stack.callback(running.stop)
         reloader = stack.enter_context(
-            Reloader("up", supervised.aeron_dir, lambda: running.reload(stopped), files=sources)
+            Reloader(
+                "up",
+                supervised.aeron_dir,
+                running.reload,
+                files=sources,
+                commands={"differences": running.report_differences, "follow": running.follow},
+                differences=lambda: running.watch.differences,
+            )
         )
         start(running, stopped, is_new=is_new, as_json=as_json)
         if stopped.is_set():
@@ -229,9 +235,9 @@ def start(running: RunningVenue, stopped: Event, *, is_new: bool, as_json: bool)
         return
     if start_through(Stage.NODES) and is_new and not running.venue.exists:
         running.supervised.spawn(Stage.FOLLOWERS, on_spawn=show)  # they start during the election
-        running.send([(FIRST_INSTRUMENT.symbol, FIRST_INSTRUMENT)])
+        running.list_first_instrument()
     if start_through(Stage.FOLLOWERS):
-        running.send(running.plan(running.venue.listing, None, stopped))
+        running.apply_file()
     if start_through(Stage.GATEWAYS):
         running.update_consumers()
 
@@ -252,12 +258,7 @@ def print_locations(running: RunningVenue, secret: str | None) -> None:
         print_line(f"{name}: {location}")
     page = next(component.page for component in running.components if component.page)
     print_line(f"Trading page: {page}" + (f", API key {secret}" if secret else ""))
-    if cluster := running.supervised.cluster:
-        print_line(f"`seriatim admin` needs the options --cluster {cluster.file} --key-file {cluster.key_file}")
-        print_line(f"`seriatim book` and `seriatim trades` need the option --cluster {cluster.file}")
-    elif isinstance(running, RunningHost):
-        print_line(f"`seriatim admin` needs the option --cluster {running.host.file}")
-    elif key_file := running.files.paths.get("key"):
+    if not (running.supervised.cluster or running.files.is_host) and (key_file := running.files.paths.get("key")):
         print_line(f"`seriatim admin` needs the option --key-file {key_file}")
     stored = f"The key is stored in {running.supervised.folder / KEY_FILE}. " if secret else ""
     print_line(f"{stored}Press Ctrl-C to stop the venue.")

@@ -11,6 +11,7 @@ from seriatim.cluster.doctor.finding import Finding
 from seriatim.cluster.doctor.machine import NODE_MEMORY_BYTES, check_expiry, check_machine
 from seriatim.cluster.doctor.paths import check_channels, dial_port
 from seriatim.cluster.doctor.ports import FEED, INGRESS, RECORDER, REQUESTS, Port, check_free, udp_ports
+from seriatim.cluster.settings import reports
 from seriatim.gateways.fix import settings as fix
 from seriatim.gateways.grpc import settings as grpc
 from seriatim.gateways.http import settings as http
@@ -43,6 +44,8 @@ def check_single_node(directory: Path, venue: VenueFile, aeron_dir: str) -> Iter
     yield from check_gateways(directory, venue, is_running=is_running)
     if metrics := venue.top_level.get("metrics"):
         yield check_listener("metrics", metrics, is_running=is_running)
+    if supervisor:
+        yield from reports.findings([reports.venue_file_report(supervisor)])
     if channels:
         yield Finding("packet size", "unchecked", "the paths to clients are unknown", "they must carry 1,280 bytes")
 

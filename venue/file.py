@@ -8,6 +8,7 @@ from typing import Any
 import click
 
 from seriatim._common.validation import check_keys, named_tables, read_toml
+from seriatim.cluster.settings.options import DEFAULTS
 from seriatim.errors import ConfigError
 from seriatim.venue.listing import Listing, read_listing
 from seriatim.venue.options import arguments_of
@@ -41,20 +42,23 @@ class VenueFile:
     """The subcommand and options of each sink, by name."""
     listing: Listing = field(default_factory=Listing)
     services: Mapping[str, ServiceEntry] = field(default_factory=dict)
+    shared_options: Mapping[str, Any] = field(default_factory=dict)
+    """The keys of `[node]` that a cluster holds in its log."""
 
 
 def read_venue_file(directory: Path, command_named: CommandLookup) -> VenueFile:
     """Read the file of the venue in a directory, if it has one. Raises ConfigError, which names the file."""
     path = directory / VENUE_FILE
     if path.exists() or path.is_symlink():
-        return read_toml(path, lambda document: _read(document, directory, command_named))
+        return read_toml(path, lambda document: read_document(document, directory, command_named))
     for other in directory.glob("*"):
         if other.name.lower() in (VENUE_FILE, f"{VENUE_FILE}.txt"):
             raise ConfigError(f"{other} would be ignored; rename it to {VENUE_FILE}")
     return VenueFile()
 
 
-def _read(document: dict[str, Any], folder: Path, command_named: CommandLookup) -> VenueFile:
+def read_document(document: dict[str, Any], folder: Path, command_named: CommandLookup) -> VenueFile:
+    """Read a parsed venue file. Raises ConfigError."""
     if not document:
         raise ConfigError("it has no settings; complete it, or remove it")
     check_keys(document, (*TOP_LEVEL, *PROCESSES, *EMBEDDED, "sink", "service", *LISTED), "the file")
@@ -77,7 +81,8 @@ def _read(document: dict[str, Any], folder: Path, command_named: CommandLookup) 
         name: read_service(name, table, embedded.get("user", {}), folder, command_named("service"))
         for name, table in named_tables(document, "service")
     }
-    return VenueFile(True, context.params, options, embedded, sinks, read_listing(document), services)
+    shared = {name: value for name, value in document.get("node", {}).items() if name in DEFAULTS}
+    return VenueFile(True, context.params, options, embedded, sinks, read_listing(document), services, shared)
 
 
 def _read_sink(name: str, table: dict[str, Any], folder: Path, sink: click.Command) -> tuple[str, ...]:

@@ -7,11 +7,10 @@ from fractions import Fraction
 from seriatim.client._funds import query_funds
 from seriatim.config import IPC, ClientConfig
 from seriatim.engine import Asset, FundedInstrument, Funds, Instrument
-from seriatim.engine.amounts import EXACT
+from seriatim.engine.amounts import EXACT, rate_text
 from seriatim.engine.state.limits import ASSET_DECIMALS_MAX, TICK_LOT_DIGITS_MAX
 from seriatim.errors import ConfigError, FollowRefused, NoAnswer
 from seriatim.metrics.counters import counts
-from seriatim.venue.values import rate_text
 
 OPTIONAL_TIMEOUT_S = 2.0
 

@@ -1,34 +1,46 @@
 """Applies the venue file to the processes and the log of a running venue."""
 
-import time
-from collections.abc import Callable
+from collections.abc import Sequence
 from contextlib import closing, suppress
 from dataclasses import dataclass, field
-from functools import partial
+from operator import attrgetter
 from pathlib import Path
-from threading import Event
+from typing import Any
 
 from seriatim._common.log import Log
 from seriatim._transport.control import local_processes
-from seriatim.client import fetch_instruments
+from seriatim.cluster.access import ClusterAccess
+from seriatim.cluster.settings.differences import reasons, report
+from seriatim.cluster.settings.listing import LISTING_KINDS
+from seriatim.cluster.settings.options import DEFAULTS
+from seriatim.cluster.settings.store import SettingsStore, venue_store
+from seriatim.cluster.settings.table import Settings
 from seriatim.config import ClientConfig
-from seriatim.errors import ConfigError, NoAnswer, NodeFailed
-from seriatim.gateways.settings import check_gateway_reload
-from seriatim.metrics.counters import counts, node_counts
+from seriatim.errors import ConfigError, NoAnswer, NodeFailed, OperationIncomplete, SeriatimError
+from seriatim.metrics.counters import node_counts
 from seriatim.venue.components import RESTART_DELAY_S, STOP_TIMEOUT_S, Component, stop_component
-from seriatim.venue.file import PROCESSES, TOP_LEVEL, VENUE_FILE, CommandLookup, VenueFile, read_venue_file
-from seriatim.venue.listing import Listing, Step, check_still_funded, funds_planner, plan_steps, send_steps
+from seriatim.venue.file import VENUE_FILE, CommandLookup, VenueFile, read_venue_file
+from seriatim.venue.listing import FIRST_INSTRUMENT
+from seriatim.venue.reload_checks import check_gateways, check_options
 from seriatim.venue.runtime.parent import reap_orphans
 from seriatim.venue.service_copies import ServiceComponent, plan_copies
-from seriatim.venue.settings_files import GATEWAYS, SettingsFiles, settings_files
+from seriatim.venue.settings.declared import Declared, declared_in
+from seriatim.venue.settings.former import migrate_access
+from seriatim.venue.settings.single_node import NodeLog
+from seriatim.venue.settings.sync import FileSync
+from seriatim.venue.settings.venue_log import ClusterLog
+from seriatim.venue.settings.watch import FileWatch
+from seriatim.venue.settings_files import SettingsFiles, settings_files
 from seriatim.venue.supervisor.venue import SupervisedVenue
 
 log = Log("seriatim.up")
 
 TIMEOUT_S = 60.0
-POLL_S = 0.05
+COMPARE_TIMEOUT_S = 0.9
+"""Time for which a status waits for a fresh comparison of the venue file."""
 RELOADING = "node", "recorder", "gateway"
 """The commands that have settings files."""
+GENERATED_KINDS = {"users": "user", "http": "api-key", "fix": "fix-client"}
 
 
 @dataclass
@@ -45,37 +57,76 @@ class RunningVenue:
     """The sinks and the copies of services, by name and command."""
     _pending_reload: list[Component] = field(default_factory=list)
     """Components that were starting during a reload, and may have read the previous files."""
-    _deferred_fees: set[str] = field(default_factory=set)
-    """The symbols whose fees the start has left to a reload."""
+    _written_revision: int = 0
+    """That of a single node's settings in the generated files."""
+
+    def __post_init__(self) -> None:
+        self.file = self.supervised.folder / VENUE_FILE
+        self._stores = [SettingsStore(journal) for journal, _ in self._members()]
+        self.sync = self._open_sync(self._declared(self.venue))
+        self.watch = FileWatch(self.file, self.sync, self._read_declared, self._local_state, self._catch_up)
+        if not self._stores:
+            self.sync.apply_access(self.sync.accepted, is_start=True)
+            self._write_files()
+        elif self.venue.exists:
+            migrate_access(self.sync.access, self.sync.accepted.access, self.supervised.folder, self._stores[0])
 
     @property
     def locations(self) -> dict[str, str]:
         """The directory or addresses of each service, by name."""
         return {name: location for each in self.components for name, location in each.services.items()}
 
-    def plan(self, listing: Listing, previous: Listing | None, stopped: Event) -> list[Step]:
-        """Return the commands for a change of the listing. Raises ConfigError or a client's error."""
-        if listing == previous or (listing == Listing() and not (previous and previous.fees)):
-            return []
-        config = self._operator()
-        _await_recorder(config.aeron_dir, stopped)
-        if stopped.is_set():
-            return []
-        cluster = self.supervised.cluster
-        journal = cluster.leader().journal if cluster else self.supervised.journal
-        planner = funds_planner(previous if previous and previous.fees else listing, config, journal)
-        steps = plan_steps(listing, previous, fetch_instruments(config), planner)
-        self._deferred_fees |= planner.deferred
-        return steps
+    def list_first_instrument(self) -> None:
+        """Give a new venue its default instrument. Raises ConfigError or a client's error."""
+        self.sync.log.send({FIRST_INSTRUMENT.symbol: [FIRST_INSTRUMENT]})
 
-    def send(self, steps: list[Step]) -> None:
-        """Send commands as the operator. Raises ConfigError or a client's error."""
-        if steps:
-            send_steps(self._operator(), steps)
+    def apply_file(self) -> None:
+        """Apply the venue file at a start, once the nodes run. Raises ConfigError or a client's error."""
+        if self.supervised.cluster and self.venue.exists:
+            self.supervised.cluster.leader()
+            self.sync.apply_access(self.sync.accepted, is_start=True)
+        self.sync.set_listing()
+        self.watch.start()
 
-    def _prepare(self, listing: Listing, stopped: Event) -> Callable[[], None]:
-        """Check the instruments and calendars of a reload, and return the function that applies them."""
-        return partial(self.send, self.plan(listing, self.venue.listing.without_funding(self._deferred_fees), stopped))
+    def report_differences(self) -> dict[str, Any]:
+        """The response to the control request `differences`."""
+        is_current = not self.venue.exists or self.watch.refresh(COMPARE_TIMEOUT_S)
+        return report(str(self.file.absolute()), self.watch.differences, is_current=is_current)
+
+    def _members(self) -> Sequence[tuple[Path, str]]:
+        """The journal and the media driver of each node of a cluster on this machine."""
+        return (
+            [(each.journal, each.aeron_dir) for each in self.supervised.cluster.members]
+            if self.supervised.cluster
+            else ()
+        )
+
+    def _open_sync(self, file: Declared) -> FileSync:
+        store, cluster = venue_store(self.supervised.folder), self.supervised.cluster
+        if cluster is None:
+            return FileSync(NodeLog(self._operator, self.supervised.journal, store), store, VENUE_FILE, file)
+        venue_log = ClusterLog(self._operator, lambda: cluster.leader().journal, lambda: ClusterAccess(cluster.config))
+        return FileSync(venue_log, store, VENUE_FILE, file)
+
+    def _declared(self, venue: VenueFile) -> Declared:
+        """The entries of the kinds that no other file has."""
+        kinds = [*LISTING_KINDS, *(kind for it, kind in GENERATED_KINDS.items() if it in self.files.generated)]
+        file = declared_in(venue, self.file)
+        return file.only([*kinds, "option"]) if self._stores else file.only(kinds).for_single_node()
+
+    def _read_declared(self) -> Declared:
+        return self._declared(read_venue_file(self.supervised.folder, self.command_named))
+
+    def _local_state(self) -> tuple[Settings, int]:
+        drivers = [aeron_dir for _, aeron_dir in self._members()] or [self.supervised.aeron_dir]
+        settings = max((store.read() for store in self._stores or [self.sync.store]), key=attrgetter("revision"))
+        return settings, max(node_counts(aeron_dir).get("listing seq", 0) for aeron_dir in drivers)
+
+    def _catch_up(self) -> None:
+        """Apply the file once `cluster upgrade` has given the log its settings."""
+        if not self.sync.is_held and self._local_state()[0].revision:
+            with self.sync.lock:
+                self.sync.apply_access(self.sync.accepted, is_start=True)
 
     def _operator(self) -> ClientConfig:
         cluster = self.supervised.cluster
@@ -108,56 +159,70 @@ class RunningVenue:
 
     def stop(self) -> None:
         """Stop all components, in reverse start order. One that does not exit in time is killed."""
+        self.sync.log.stopping.set()
+        self.watch.stop(STOP_TIMEOUT_S / 3)
         with closing(self.supervised), suppress(NodeFailed):
             self.supervised.stop(STOP_TIMEOUT_S)
         for consumer in self._consumers.values():
             consumer.close()
 
-    def reload(self, stopped: Event) -> None:
-        """Check the whole venue file, and then apply it. If a process refuses, all revert to the old settings."""
-        try:
-            venue = read_venue_file(self.supervised.folder, self.command_named)
-            files = settings_files(
-                self.supervised.folder, venue, self.users_file, self.supervised.aeron_dir, is_host=self.files.is_host
-            )
-            self._check_reloadable(venue, files)
-            check_still_funded(venue.listing, self.venue.listing, self._operator)
-            apply_listing = self._prepare(venue.listing, stopped)
-            files.write()
-            if refusals := self._reload_components(self.components):
-                raise ConfigError("; ".join(refusals))
-            apply_listing()
-        except Exception:
-            self.files.write()
-            self._reload_or_log(self.components)  # even if nothing was applied, so that they reopen their logs
-            raise
-        self.venue, self.files = venue, files
-        self._deferred_fees.clear()
+    def reload(self) -> None:
+        """Check the whole venue file, and then apply it. Nothing is ever taken back. Raises ConfigError if nothing has
+        changed, NoAnswer if that is unknown, and OperationIncomplete for what is left.
+        """
+        with self.sync.lock:
+            try:
+                venue, files = self._read_checked()
+                self.sync.reload(self._declared(venue))
+            except Exception:
+                self._reload_or_log(self.components)  # their files are unchanged, but they reopen their logs
+                raise
+            self.venue, self.files = venue, files
+            refusals = self.follow()
+            with suppress(SeriatimError, OSError):  # it leaves an objection for each edit
+                self.sync.apply_listing()
         self.update_consumers()
+        self.watch.refresh(COMPARE_TIMEOUT_S)
+        if left := "; ".join(filter(None, (refusals, reasons(self.sync.objections)))):
+            raise OperationIncomplete(left)
+
+    def follow(self) -> str:
+        """Generate the processes' files, and reload them. Return what has failed."""
+        try:
+            self._write_files()
+        except OSError as error:
+            return f"the processes' files cannot be written: {error}"
+        return "; ".join(self._reload_components(self.components))
 
     def poll(self) -> None:
-        """Retry the reload for components that were still starting, and reap orphans."""
+        """Reload components that were still starting or have missed a command's change, and reap orphans."""
         reap_orphans({child.pid for each in self.components if (child := each.supervised.process)})
+        if 0 < self._written_revision < self.sync.store.read().revision and (error := self.follow()):
+            log.error("a change of the settings is not in effect", error=error)
         if self._pending_reload:
             self._reload_or_log(self._pending_reload)
+
+    def _write_files(self) -> None:
+        if not (isinstance(node := self.sync.log, NodeLog) and self.files.generated):
+            return self.files.write()
+        revision = node.stored().revision
+        self.files.write(node.generated)
+        self._written_revision = revision
+        return None
 
     def _reload_or_log(self, components: list[Component]) -> None:
         for refusal in self._reload_components(components):
             log.error("a process refused the reload", error=refusal)
 
-    def _check_reloadable(self, venue: VenueFile, files: SettingsFiles) -> None:
-        source, old = self.supervised.folder / VENUE_FILE, self.venue
-        if venue.exists != old.exists or files.paths != self.files.paths:
-            raise ConfigError(f"adding or removing {source}, [grpc] or a gateway's own file needs a restart")
-        changed = [" or ".join(TOP_LEVEL)] if venue.top_level != old.top_level else []
-        changed += [f"[{name}]" for name in PROCESSES if venue.options.get(name, ()) != old.options.get(name, ())]
-        if changed:
-            raise ConfigError(f"{source}: a change of {changed[0]} needs a restart; undo it to reload the rest")
-        for name in GATEWAYS.keys() & files.configs.keys():
-            try:
-                check_gateway_reload(self.files.configs[name], files.configs[name], GATEWAYS[name].RELOADABLE)
-            except ConfigError as error:
-                raise ConfigError(f"{source}: in [{name}]: {error}") from None
+    def _read_checked(self) -> tuple[VenueFile, SettingsFiles]:
+        folder, aeron_dir, settings = self.supervised.folder, self.supervised.aeron_dir, self._local_state()[0]
+        venue = read_venue_file(folder, self.command_named)
+        files = settings_files(folder, venue, self.users_file, aeron_dir, is_host=self.files.is_host)
+        if venue.exists != self.venue.exists or files.paths != self.files.paths:
+            raise ConfigError(f"adding or removing {self.file}, [grpc] or a gateway's own file needs a restart")
+        check_options(self.file, self.venue, venue, DEFAULTS if self._stores and settings.revision else ())
+        check_gateways(self.file, self.files, files, settings.section("fix-client"))
+        return venue, files
 
     def _reload_components(self, components: list[Component]) -> list[str]:
         """Reload components in start order, so that nodes know a key before a gateway uses it. Return any refusals."""
@@ -171,21 +236,7 @@ class RunningVenue:
                 except ConfigError as error:
                     refusals.append(f"{component.name}: {error}")
                 except NoAnswer as error:  # the request stays in its queue
-                    log.warning("a process has not confirmed the reload", error=str(error))
+                    refusals.append(f"{component.name} has not confirmed the reload: {error}")
             elif component.supervised.is_running and component.supervised.subcommand in RELOADING:
                 self._pending_reload.append(component)
         return refusals
-
-
-def _await_recorder(aeron_dir: str, stopped: Event) -> None:
-    """Wait until the recorder has caught up with the node's current seq. Raises NoAnswer if it stalls."""
-    target, last_seq, deadline = node_counts(aeron_dir).get("executed seq"), 0, time.monotonic() + TIMEOUT_S
-    while not stopped.is_set():
-        seq = next((each.value for each in counts(aeron_dir) if (each.who, each.name) == ("recorder", "seq")), 0)
-        if target is None or (seq == last_seq and time.monotonic() > deadline):
-            raise NoAnswer("instruments and calendars need the node and its recorder; try again when both are up")
-        if seq >= target:
-            return
-        if seq != last_seq:
-            last_seq, deadline = seq, time.monotonic() + TIMEOUT_S
-        stopped.wait(POLL_S)

@@ -21,6 +21,7 @@ from seriatim.auth.keys import read_key, write_key
 from seriatim.auth.users import check_users, read_users
 from seriatim.cluster.admin.init import CLUSTER_FILE, OPERATOR_KEY_FILE
 from seriatim.cluster.config import load_cluster
+from seriatim.cluster.settings.store import GENERATED_PREFIX
 from seriatim.errors import ConfigError
 from seriatim.gateways.fix import settings as fix_settings
 from seriatim.gateways.grpc import settings as grpc_settings
@@ -43,16 +44,17 @@ class SettingsFiles:
     """The files by purpose: `http` and `fix`, and optionally `key`, `users` and `grpc`."""
 
     paths: dict[str, Path]
-    generated: dict[str, str] = field(default_factory=dict)
-    """The text of each generated file."""
+    generated: dict[str, tuple[Mapping[str, Any], str]] = field(default_factory=dict)
+    """The table and the closing comment of each generated file."""
     configs: dict[str, Any] = field(default_factory=dict)
     """The parsed settings of each generated file."""
     is_host: bool = False
     """True on a host of a cluster, whose gateways' files are generated also without a venue file."""
 
-    def write(self) -> None:
-        """Replace the generated files."""
-        for purpose, text in self.generated.items():
+    def write(self, adjust: Callable[[str, Mapping[str, Any]], Mapping[str, Any]] = lambda _, table: table) -> None:
+        """Replace the generated files. `adjust` gets the purpose and the table of each."""
+        for purpose, (table, comment) in self.generated.items():
+            text = HEADER + tomli_w.dumps(adjust(purpose, table)) + comment
             _write_candidate(self.paths[purpose], text).replace(self.paths[purpose])
 
 
@@ -125,9 +127,10 @@ def settings_files(
     files, source = replace(plain_files(directory), is_host=is_host), directory / VENUE_FILE
 
     def generate(purpose: str, name: str, table: Mapping[str, Any], read: Callable[[Path], Any]) -> None:
-        path, text = directory / f".venue.{purpose}.toml", HEADER + tomli_w.dumps(table)
-        text += _supersession(directory, venue.embedded.get(name, {})) if purpose == "http" else ""
-        files.paths[purpose], files.generated[purpose], candidate = path, text, _write_candidate(path, text)
+        path = directory / f"{GENERATED_PREFIX}.{purpose}.toml"
+        comment = _supersession(directory, venue.embedded.get(name, {})) if purpose == "http" else ""
+        files.paths[purpose], files.generated[purpose] = path, (table, comment)
+        candidate = _write_candidate(path, HEADER + tomli_w.dumps(table))
         try:
             files.configs[purpose] = read(candidate)
         except ConfigError as error:
@@ -151,7 +154,7 @@ def settings_files(
             raise ConfigError(f"both {files.paths[name]} and [{name}] in {source} describe a gateway; remove one")
         if name in venue.embedded or ((venue.exists or is_host) and name in files.paths and not has_own_file):
             given = venue.embedded.get(name, {}) if venue.exists else _last_credentials(directory, name)
-            table = _gateway_table(directory, name, {**CLOSED_FIX, **given} if is_host and name == "fix" else given)
+            table = gateway_table(directory, name, {**CLOSED_FIX, **given} if is_host and name == "fix" else given)
             generate(name, name, table, lambda path, name=name: _read_gateway(name, path, aeron_dir))
     _check_encryption(source, venue, files, aeron_dir)
     _warn_of_unlisted_users(venue)
@@ -159,7 +162,7 @@ def settings_files(
 
 
 def _last_credentials(directory: Path, gateway: str) -> dict[str, Any]:
-    """The keys or clients of a venue file that is now missing. Omitting them would revoke them on all hosts."""
+    """The keys or clients of a venue file that is now missing. Those that are not shared need them to stay valid."""
     path, secret = directory / f".venue.{gateway}.toml", read_secret(directory)
     last: dict[str, Any] = read_toml(path, dict) if path.exists() else {}
     if not (secret and _supersession(directory, {})):
@@ -199,7 +202,7 @@ def _warn_of_unlisted_users(venue: VenueFile) -> None:
                 log.warning("a user has no table; check the spelling", user=user, named_in=f"[{gateway}.{kind}.{name}]")
 
 
-def _gateway_table(directory: Path, name: str, given: Mapping[str, Any]) -> dict[str, Any]:
+def gateway_table(directory: Path, name: str, given: Mapping[str, Any]) -> dict[str, Any]:
     """Add the connection and the first API key. Values of the wrong type are left for the gateway's reader."""
     table, connection = dict(given), _connection(directory)
     if name == "grpc":

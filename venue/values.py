@@ -7,7 +7,7 @@ from typing import Any
 import click
 
 from seriatim.engine import TradingPhase
-from seriatim.engine.amounts import EXACT, from_millionths
+from seriatim.engine.amounts import EXACT, from_millionths, rate_text
 from seriatim.engine.state.limits import FEE_RATE_MAX
 
 INT64_MAX = 2**63 - 1
@@ -77,8 +77,3 @@ class Rate(click.ParamType):
         if EXACT.remainder(rate, RATE_STEP):
             self.fail(f"{value!r} is not a multiple of {rate_text(RATE_STEP)}.", param, ctx)
         return rate.normalize(EXACT) or Decimal(0)
-
-
-def rate_text(rate: Decimal) -> str:
-    """A fraction in percent, as `Rate` reads it."""
-    return f"{rate.scaleb(2, EXACT).normalize(EXACT):f}%"

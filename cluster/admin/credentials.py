@@ -17,7 +17,7 @@ from seriatim.cluster.access import (
 )
 from seriatim.cluster.peer_service.protocol import REQUEST_BYTES_MAX, AuthenticationFailed, Fields, PeerError
 from seriatim.cluster.peer_service.source import Source
-from seriatim.cluster.settings.commands import PLANS
+from seriatim.cluster.settings.commands import TARGET_KINDS
 from seriatim.cluster.settings.table import SETTINGS_LOGIC_VERSION
 from seriatim.cluster.settings.users.entries import OPERATOR, revocation
 from seriatim.errors import ConfigError, NoAnswer
@@ -45,7 +45,7 @@ class Delivery:
         Raises ConfigError or NoAnswer.
         """
         logic_version = max(status.get("logic_version", 0) for status in self._statuses)
-        if change.target not in PLANS or 0 < logic_version < SETTINGS_LOGIC_VERSION:
+        if change.target not in TARGET_KINDS or 0 < logic_version < SETTINGS_LOGIC_VERSION:
             return None
         in_use = None if self._access.key is None else revocation(OPERATOR, self._access.key.hex())
         for member in self._reachable():

@@ -35,7 +35,7 @@ from seriatim.cluster.hosts.directory import JOURNAL
 from seriatim.cluster.hosts.setup import write_certificate
 from seriatim.cluster.peer_service.peer_claims import claim_for
 from seriatim.cluster.resolution import check_distinct_sockets
-from seriatim.cluster.settings.inherited import check_operator_key, inherit
+from seriatim.cluster.settings.inherited import check_operator_key, inherit, with_single_node
 from seriatim.cluster.settings.store import SettingsStore
 from seriatim.cluster.settings.table import SETTINGS_LOGIC_VERSION, Changes
 from seriatim.cluster.settings.users.entries import OPERATOR
@@ -56,7 +56,8 @@ PEER_CLAIMS = "member-", "standby-"
 """Name prefixes of the reader claims that hold back truncation for other members and standbys."""
 INTERRUPTED = "`seriatim cluster recover` was interrupted; run it again"
 SEED_FILE = "seed.json"
-SURVIVORS_NOTES = ["user-files", "venue-file"]
+SURVIVORS_NOTES = ["member-files", "venue-access", "venue-listing", "user-files", "venue-file"]
+"""The baselines of its files; the last two are those of release 0.4.0."""
 """The notes that a survivor keeps, so that its files' edits since it stopped still take effect."""
 SKIPPED_TERMS = 1_000_000
 """A cluster that continues another's log begins this many terms later, so that no term has a leader in both."""
@@ -274,8 +275,8 @@ class Conversion:
         inherited = inherit(self.journal, sealed, is_survivor=is_survivor)
         self.warnings += filter(None, [inherited.warning])
         operator = {f"user/{OPERATOR}": {"keys": self._stage_operator_keys(inherited.entries)}}
-        if inherited.entries:
-            self._entries |= inherited.entries | operator
+        if entries := inherited.entries if is_survivor else with_single_node(inherited.entries, self.journal.parent):
+            self._entries |= entries | operator
         seed: dict[str, Any] = {"entries": self._entries, "replaces_revision": sealed.revision, "tokens": self._tokens}
         seed["kept_notes"] = SURVIVORS_NOTES if is_survivor else []
         init.write_new_file(self._staging / SEED_FILE, json.dumps(seed), ExitStack(), 0o600)

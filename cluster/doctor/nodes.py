@@ -24,6 +24,7 @@ from seriatim.cluster.peer_service.calls import HANDLER_TIMEOUT_S, Call, Handler
 from seriatim.cluster.peer_service.protocol import Fields, NotSupplied, PeerError
 from seriatim.cluster.peer_service.service import PeerService
 from seriatim.cluster.peer_service.source import Source
+from seriatim.cluster.settings import reports
 from seriatim.cluster.status import local_tls
 from seriatim.errors import ConfigError, SeriatimError
 from seriatim.journal.format.layout import is_vacant
@@ -44,6 +45,7 @@ def serve_doctor(service: PeerService, node_id: int, aeron_dir: str) -> None:
         own = cluster.node(node_id)
         peers = [node for node in cluster.nodes if (node.id in towards if towards else node != own)]
         findings = [] if towards else [*_check_host(cluster, own, aeron_dir, 1), *_check_paths(cluster, own, [own])]
+        findings += reports.findings(reports.host_reports(service, aeron_dir))
         return {"findings": [finding._asdict() for finding in (*findings, *_check_paths(cluster, own, peers))]}
 
     for name, serve in (("doctor", check), ("clock", _read_clock)):

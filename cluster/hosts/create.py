@@ -26,14 +26,13 @@ from seriatim.cluster.hosts.directory import API_KEY_FILE, JOURNAL, NEW_VENUE_NO
 from seriatim.cluster.hosts.probation import PROBATION_NOTE, second_venue_error
 from seriatim.cluster.hosts.setup import STATE_FILE, HostOptions, setting_up, write_certificate
 from seriatim.cluster.hosts.tokens import HOUR_NS, VALID_HOURS, Token, entry_name, new_tokens
-from seriatim.cluster.settings.gateways.entries import first_api_key
+from seriatim.cluster.settings.commands import first_api_key
 from seriatim.cluster.settings.store import SettingsStore
 from seriatim.cluster.settings.table import Changes
 from seriatim.journal import SEGMENT_BYTES
 from seriatim.journal.member import MEMBER_WAL_BYTES
 
 FIRST_ID = 1
-API_KEY_NAME = "admin"
 TOKENS_NOTE = "first-tokens"
 TIMEOUTS_MS = ELECTION_TIMEOUT_MS, STALL_TIMEOUT_MS
 
@@ -75,7 +74,7 @@ def create_host(folder: Path, first: FirstHost, api_key: str) -> Host:
         cluster_id = bytes.fromhex(setup.state.get("cluster_id") or secrets.token_hex(CLUSTER_ID_BYTES))
         table = first.options.addresses(first.options.host or "") | first.options.local
         text = cluster_text(cluster_id, {FIRST_ID: table}, TIMEOUTS_MS, require_tls=True, is_host=True)
-        cluster, entries = check_text(folder / CLUSTER_FILE, text), first_api_key(API_KEY_NAME, api_key)
+        cluster, entries = check_text(folder / CLUSTER_FILE, text), first_api_key(api_key)
         host = Host(folder, cluster, cluster.member(FIRST_ID))
         operator_key = read_key(host.key_file) + b"\n" if host.key_file.exists() else new_operator_key()
         if calls := setup.state.get("calls") or first.options.await_calls():

@@ -63,7 +63,7 @@ HANDSHAKES_MAX = STRANGERS_MAX = USER_CONNECTIONS_MAX = 32
 """Limits on connections: in their handshakes, without any credential, and of each user other than the operator."""
 STRANGER_BYTES_MAX, STRANGER_REQUESTS_MAX, STRANGER_TIMEOUT_S = 32 << 10, 16, 30.0
 """Limits of a connection without any credential. They suffice to join."""
-USER_BYTES_MAX = 1 << 20
+USER_BYTES_MAX = 2 << 20
 HANDSHAKE_TIMEOUT_S = 5.0
 IDLE_TIMEOUT_S = 60.0
 ACCEPT_PAUSE_S = 0.1

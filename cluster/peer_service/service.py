@@ -80,6 +80,8 @@ class PeerService(Closeable):
         """Further fields for `cluster status`, which are computed on request."""
         self.foreign_calls: str | None = None
         """A description of another cluster's calls, if the last `set_status` has received one."""
+        self.file_reports: list[Callable[[], list[dict[str, Any]]]] = []
+        """Each returns the differences of some files from the log."""
         self._operate: OperatorRequestHandler | None = None
         self._operation_lock = threading.Lock()
         self._watchers = Watchers()

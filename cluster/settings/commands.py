@@ -1,39 +1,40 @@
-"""Commits an operator's changes of credentials."""
-
-from collections.abc import Callable
+"""Reads an operator's command about one credential as a proposal."""
 
 from seriatim._reload.change import Change
-from seriatim.cluster.peer_service.calls import Call
-from seriatim.cluster.peer_service.protocol import Fields
+from seriatim.auth._api_keys import hash_of
+from seriatim.auth._credentials import KINDS
 from seriatim.cluster.settings.gateways import entries as gateways
-from seriatim.cluster.settings.keeper import SettingsKeeper
+from seriatim.cluster.settings.held import FIRST_KEY_ENTRY, held_entry
+from seriatim.cluster.settings.planner import COMMAND, SECRETS
+from seriatim.cluster.settings.proposal import Proposal
 from seriatim.cluster.settings.table import Changes, Settings
 from seriatim.cluster.settings.users import entries as users
-from seriatim.errors import ConfigError
-from seriatim.sequencer.service.reload import check_no_skips
 
-PLANS: dict[str, Callable[[Change, Settings], Changes]] = {
-    "users": users.plan_command,
-    "key": users.plan_command,
-    "http": gateways.plan_command,
-    "fix": gateways.plan_command,
-}
-"""The plan for each target of a `Change`."""
+TARGET_KINDS = {"users": "user", "key": "user", **KINDS}
+"""The kind of entry for each target of a `Change`."""
 
 
-def commit_change(keeper: SettingsKeeper, call: Call) -> Fields:
-    """Commit the call's `change`. Return the `revision` that has it, whether it `is_new`, and the `standbys`."""
-    change, is_new = Change(**call.fields["change"]), False
+def entry_name(change: Change) -> str:
+    """The entry that a command is about."""
+    return f"{TARGET_KINDS[change.target]}/{change.name}"
 
-    def plan(settings: Settings) -> Changes:
-        nonlocal is_new
-        changes = settings.differing(PLANS[change.target](change, settings))
-        if changes and (change.target, change.action) == ("key", "rotate"):
-            check_no_skips(keeper.cluster.node(keeper.node_id).journal)
-        if change.action == "revoke-old" and changes.get(call.fields.get("in_use", "")):
-            raise ConfigError("this would revoke the key in use; name the new one with --key-file")
-        is_new |= bool(changes)
-        return changes
 
-    revision = keeper.update(plan).revision
-    return {"revision": revision, "is_new": is_new, "standbys": [standby.id for standby in keeper.cluster.standbys]}
+def plan_command(change: Change, settings: Settings) -> Changes:
+    """The changes for a command. Raises ConfigError."""
+    held = held_entry(settings, name := entry_name(change))
+    if change.target in KINDS:
+        value, secrets = gateways.commanded(change, settings)
+        is_final = held.author == COMMAND or bool(gateways.entry_of(settings, name).secret)
+    else:
+        is_known = held.value or f"removed/{change.name}" in settings.entries
+        value, secrets = users.commanded(change, held if is_known else None), {}
+        is_final = held.author == COMMAND or held.value is not None
+    if value == held.value and not is_final:  # write it again, so that it overrides every file
+        held = held._replace(value={SECRETS: []})
+    return Proposal({name: value} if value else {}, COMMAND, secrets=secrets).plan(settings, {name: held}).changes
+
+
+def first_api_key(secret: str) -> Changes:
+    """The seed for a key that may trade and administer at every gateway of a new cluster."""
+    name = FIRST_KEY_ENTRY.partition("/")[2]
+    return plan_command(Change("add", "http", name, hash_of(secret), {"scopes": ["trade", "administer"]}), Settings(1))

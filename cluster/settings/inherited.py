@@ -4,12 +4,15 @@ from collections.abc import Collection
 from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
+from typing import Any
 
 from seriatim._common.log import Log
+from seriatim._reload.change import Change
+from seriatim.cluster.settings.commands import plan_command
 from seriatim.cluster.settings.sealing import Cipher, SealedSettings
-from seriatim.cluster.settings.store import SettingsStore
+from seriatim.cluster.settings.store import SettingsStore, read_single_node, venue_store
 from seriatim.cluster.settings.table import Changes, Settings
-from seriatim.cluster.settings.users.entries import OPERATOR, C, entries_of, replace_user, revocation, with_users
+from seriatim.cluster.settings.users.entries import OPERATOR, C, entries_of, revocation, with_users
 from seriatim.config import NodeConfig, RecorderConfig
 from seriatim.errors import ConfigError
 from seriatim.journal import Meta
@@ -56,7 +59,7 @@ def inherit(journal: Path, sealed: SealedSettings, *, is_survivor: bool = False)
     elif is_survivor and fetched.revision:  # it has copied a rotation, but not fetched the new key
         entries = fetched.entries
         for name in Settings(0, removals).section("removed").keys() & fetched.section("user"):
-            entries = Settings(0, entries).changed(replace_user(fetched, name, None, "command")).entries
+            entries = Settings(0, entries).changed(plan_command(Change("remove", "users", name), fetched)).entries
         warning = f"changes of credentials after seq {fetched.revision} cannot be decrypted here; repeat them"
     else:
         entries = removals
@@ -69,6 +72,23 @@ def inherit(journal: Path, sealed: SealedSettings, *, is_survivor: bool = False)
         warning = warning or "this journal has run on a single node, so only its former cluster's revocations are kept"
     kept = {name: value for name, value in entries.items() if not name.startswith(CLUSTER_KINDS)}
     return Inheritance(sealed.revision, kept, key, warning)
+
+
+def with_single_node(entries: Changes, folder: Path) -> Changes:
+    """Add the credentials of the single node that has run in `folder`, because its venue file lacks what commands have
+    changed. A FIX client without a password is left to that file. Raises ConfigError.
+    """
+    own = read_single_node(venue_store(folder)) if (folder / "venue.toml").exists() else Settings()
+
+    def is_kept(name: str, entry: Any) -> bool:
+        kind, _, own_name = name.partition("/")
+        if kind == "user":
+            return entries.keys().isdisjoint(
+                [f"removed/{own_name}", *(revocation(own_name, it) for it in entry["keys"])]
+            )
+        return kind != "password" and (kind != "fix-client" or own.entries.get(f"password/{entry['secret']}") != "")
+
+    return {name: entry for name, entry in own.entries.items() if is_kept(name, entry)} | entries
 
 
 def seeded_users(store: SettingsStore) -> Settings:

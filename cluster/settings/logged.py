@@ -105,10 +105,10 @@ class LoggedSettings:
         return cipher.seal_all(after.entries, self._sealed)
 
     def _check(self, before: Settings, after: Settings) -> None:
-        added = (
-            name for name in after.entries.keys() - before.entries if not name.startswith(("revoked/", "removed/"))
-        )
-        if len(json.dumps(after.entries)) > (SETTINGS_BYTES_MAX if any(added) else 1.9 * SETTINGS_BYTES_MAX):
+        counted = {name: value for name, value in after.entries.items() if not name.startswith(("revision/", "reach/"))}
+        is_growing = any(not name.startswith(("revoked/", "removed/")) for name in counted.keys() - before.entries)
+        is_full = is_growing and len(json.dumps(counted)) > SETTINGS_BYTES_MAX
+        if is_full or len(json.dumps(after.entries)) > (1.7 if is_growing else 1.9) * SETTINGS_BYTES_MAX:
             raise ConfigError(f"the cluster's settings would exceed {SETTINGS_BYTES_MAX >> 20} MiB; remove unused ones")
         for check in self.checks:
             check(after)

@@ -14,6 +14,13 @@ from seriatim.errors import ConfigError
 from seriatim.journal.format.layout import sync_parent
 
 FORMAT_VERSION = 1
+GENERATED_PREFIX = ".venue"
+"""`seriatim up` writes the files with this prefix, beside the venue file."""
+
+
+def is_generated(file: Path | None) -> bool:
+    """True for a copy of a venue file's tables. `seriatim up` proposes their edits, not the process that reads it."""
+    return file is not None and file.name.startswith(f"{GENERATED_PREFIX}.")
 
 
 class SettingsStore:
@@ -79,5 +86,26 @@ class SettingsStore:
             sync_parent(self.folder)
         write_file(self._path(name), json.dumps({"format": FORMAT_VERSION, "value": value}), SECRET)
 
+    def delete(self, name: str) -> None:
+        """Delete a file, if it exists."""
+        with suppress(FileNotFoundError):
+            self._path(name).unlink()
+            sync_parent(self._path(name))
+
     def _path(self, name: str) -> Path:
         return self.folder / f"{name}.json"
+
+
+def venue_store(folder: Path) -> SettingsStore:
+    """The store of a venue that runs whole in one directory."""
+    return SettingsStore(folder / GENERATED_PREFIX)
+
+
+def read_single_node(store: SettingsStore) -> Settings:
+    """A single node's settings. Raises ConfigError if they are damaged, because no peer has a copy."""
+    if not (settings := store.read()).revision and (file := store.folder / "current.json").exists():
+        raise ConfigError(
+            f"{file} cannot be read. Restore it, or delete {store.folder}: then only the venue file counts, so first "
+            "remove from it what commands have revoked"
+        )
+    return settings if settings.revision else Settings(1)

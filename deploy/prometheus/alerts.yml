@@ -170,6 +170,14 @@ groups:
           summary: A process has refused its settings files, so a revoked key may still work and a restart may fail
           action: Run `seriatim admin reload` to see the cause, correct the file, and run it again.
 
+      - alert: SettingsDiffer
+        expr: seriatim_config_differences{state!="unlisted"} > 0
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: A settings file has entries that are not in effect as written
+          action: Run `seriatim admin settings diff` on that file. Correct it and reload, or impose it with `apply`.
+
       - alert: CertificateExpiring
         expr: seriatim_config_certificate_expiry_seconds - time() < 14 * 86400
         labels: {severity: ticket}

@@ -12,6 +12,7 @@ from pathlib import Path
 
 from seriatim._common.closeable import Closeable
 from seriatim._common.log import Log
+from seriatim._common.throttled_log import ThrottledLog
 from seriatim._reload.apply import venue_processes
 from seriatim._transport.discovery import addresses_of, await_addresses
 from seriatim.auth._credentials import KINDS, credential, issued_fingerprint
@@ -20,7 +21,10 @@ from seriatim.cluster.clients import watch_of
 from seriatim.cluster.peer_service.protocol import Fields, PeerError
 from seriatim.cluster.peer_service.source import Source, Stopped
 from seriatim.cluster.peer_service.tls import KeyLogon
+from seriatim.cluster.settings.differences import REPORTED_MAX, Difference, public, with_objections
 from seriatim.cluster.settings.gateways.view import POLL_S, GatewayView
+from seriatim.cluster.settings.planner import SECRETS, Objection, Value
+from seriatim.cluster.settings.store import is_generated
 from seriatim.config import IPC, ClientConfig
 from seriatim.errors import ConfigError, NoAnswer, SeriatimError
 from seriatim.gateways.credentials.node_check import revoked_among
@@ -36,12 +40,18 @@ SYNC_TIMEOUT_S = 3.0
 
 
 class CredentialFollower(Closeable):
-    """`listed` has the fingerprint of each name in the gateway's `file`. For a single node it does nothing.
+    """`values` has each name in the gateway's `file`. For a single node it does nothing, and for a generated file it
+    only follows.
 
     The gateway applies `view` whenever `on_change` is called, and then sets `applied`.
     """
 
-    def __init__(self, kind: str, venue: ClientConfig, listed: dict[str, str], file: Path | None) -> None:
+    def __init__(self, kind: str, venue: ClientConfig, values: dict[str, Value], file: Path | None) -> None:
+        self._values, listed, self._is_generated = values, _fingerprints(values), is_generated(file)
+        self._place = f"{socket.gethostname()}:{file.absolute() if file else kind}"
+        self._objections: dict[str, Objection] = {}
+        self._compared: tuple[object, list[Difference]] = None, []
+        self._log = ThrottledLog("seriatim.gateway")
         self._venue, self._listed, self._watch = venue, listed, watch_of(venue)
         self._description = {"id": secrets.token_hex(8), "kind": kind, "host": socket.gethostname()}
         self._notes = Notes(file if self._watch else None, KINDS[kind], listed)
@@ -68,6 +78,21 @@ class CredentialFollower(Closeable):
         """True if the cluster holds credentials, and it or this gateway's file has ever listed one."""
         return bool(self.view.revision and (self.view.pins or self._notes.baseline or self._notes.dropped))
 
+    def entries(self) -> dict[str, Value]:
+        """The planner's entries for the file as last read."""
+        return {f"{self.view.kind}/{name}": value for name, value in self._values.items()}
+
+    def differences(self) -> list[Difference]:
+        """Those between the gateway's own file and the cluster."""
+        view, values, objections = inputs = self.view, self._values, self._objections
+        if not self._is_generated:
+            is_new = inputs != self._compared[0]
+            self._compared = (
+                inputs,
+                with_objections(view.differences(values), objections) if is_new else self._compared[1],
+            )
+        return self._compared[1]
+
     def sync(self, listen: str) -> None:
         """Start following, and wait briefly for a current view."""
         if not (self.is_cluster or _leads_to_cluster(self._venue)):
@@ -80,21 +105,25 @@ class CredentialFollower(Closeable):
             self._retry.set()
             self._attempted.wait(SYNC_TIMEOUT_S)
 
-    def reload(self, venue: ClientConfig, listed: dict[str, str], apply: Callable[[GatewayView], None]) -> None:
+    def reload(self, venue: ClientConfig, values: dict[str, Value], apply: Callable[[GatewayView], None]) -> None:
         """Call `apply` with the view for an edited file, and commit the edits. Raises ConfigError, and then changes
         nothing; or NoAnswer if a revocation is applied here, but not confirmed.
         """
-        if self._watch is None or listed == self._listed == self._notes.baseline:
+        listed = _fingerprints(values)
+        if self._watch is None or (
+            values == self._values and listed == self._notes.baseline and not self._notes.waiting
+        ):
             apply(self.view)
-            self._venue, self._listed = venue, listed
+            self._venue, self._listed, self._values = venue, listed, values
             return
         with self._lock:
-            must_confirm = bool(self.view.revision and {*self._notes.baseline.values()} - {*listed.values()})
-            trial = self._send_edit(venue, listed, is_trial=True) if must_confirm or self._is_connected else None
+            revoked = () if self._is_generated else {*self._notes.baseline.values()} - {*listed.values()}
+            must_confirm = bool(self.view.revision and revoked)
+            trial = self._send_edit(venue, values, is_trial=True) if must_confirm or self._is_connected else None
             apply(view := GatewayView(**trial["view"]) if trial else self.view)
-            self._venue, self._listed, self.view = venue, listed, view
-            if response := trial and self._send_edit(venue, listed, is_trial=False):
-                self._notes.advance(listed)
+            self._venue, self._listed, self._values, self.view = venue, listed, values, view
+            if response := trial and (trial if self._is_generated else self._send_edit(venue, values, is_trial=False)):
+                self._advance(response)
                 self._adopt(response)
                 if self.view != view:
                     apply(self.view)
@@ -127,17 +156,39 @@ class CredentialFollower(Closeable):
         logon = KeyLogon(venue.key, venue.user)
         return Source(cluster, member, logon, CALL_TIMEOUT_S, self._stopping, connect_timeout_s=CONNECT_TIMEOUT_S)
 
-    def _edit(self, source: Source, listed: dict[str, str], restorable: list[str], *, is_trial: bool = False) -> Fields:
-        edit = {"old": self._notes.baseline, "new": listed, "pins": self._notes.view.pins, "restorable": restorable}
-        return source.call("gateway edit", gateway=self._description, is_trial=is_trial, **edit)
+    def _read_view(self, source: Source, listed: dict[str, str]) -> Fields:
+        edit = {"old": listed, "new": listed, "pins": {}, "restorable": [], "is_start": True}
+        return source.call("gateway edit", gateway=self._description, is_trial=True, **edit) | {"objections": {}}
 
-    def _send_edit(self, venue: ClientConfig, listed: dict[str, str], *, is_trial: bool) -> Fields | None:
+    def _edit(self, source: Source, values: dict[str, Value], *, is_start: bool, is_trial: bool = False) -> Fields:
+        notes, listed = self._notes, _fingerprints(values)
+        if self._is_generated:
+            return self._read_view(source, listed)
+        return source.call(
+            "gateway edit",
+            gateway=self._description,
+            old=notes.baseline,
+            new=listed,
+            pins={name: pin for name, pin in notes.view.pins.items() if name in listed or name in notes.baseline},
+            restorable=[] if is_start else notes.dropped,
+            waiting=notes.waiting,
+            tables={name: public(value) for name, value in values.items()},
+            place=self._place,
+            is_start=is_start,
+            is_trial=is_trial,
+        )
+
+    def _advance(self, response: Fields) -> None:
+        self._objections = {name: Objection(*each) for name, each in response.get("objections", {}).items()}
+        self._notes.advance(self._listed, [name.partition("/")[2] for name in self._objections])
+
+    def _send_edit(self, venue: ClientConfig, values: dict[str, Value], *, is_trial: bool) -> Fields | None:
         """Raises ConfigError if the cluster refuses the edit."""
         deadline = time.monotonic() + SYNC_TIMEOUT_S
         for member in self._members():
             try:
                 with self._connect(member, venue) as source:
-                    return self._edit(source, listed, self._notes.dropped, is_trial=is_trial)
+                    return self._edit(source, values, is_start=False, is_trial=is_trial)
             except ConfigError:
                 raise
             except SeriatimError:
@@ -182,7 +233,8 @@ class CredentialFollower(Closeable):
 
     def _poll(self, source: Source) -> None:
         listed, revision = self._listed, self.view.revision
-        response = source.call("gateway view", gateway=self._description, listed=listed, after=revision)
+        file = {"place": self._place, "differences": self.differences()[:REPORTED_MAX]}
+        response = source.call("gateway view", gateway=self._description, listed=listed, after=revision, **file)
         with self._lock:
             is_reported = listed == self._listed == self._notes.baseline and (
                 revision or not response["view"]["revision"]
@@ -196,13 +248,11 @@ class CredentialFollower(Closeable):
     def _report(self, source: Source) -> None:
         with self._lock:
             try:
-                response = self._edit(source, self._listed, [])
-            except ConfigError as error:
-                log.error("the cluster ignores the edits of this gateway's file", error=str(error))
-                self._notes.advance(self._listed)
-                response = self._edit(source, self._listed, [])
-            self._check_not_behind(response)
-            self._notes.advance(self._listed)
+                self._check_not_behind(response := self._edit(source, self._values, is_start=True))
+                self._advance(response)
+            except ConfigError as error:  # the next poll tries again
+                self._log.warning("the cluster has not accepted the edits of this gateway's file", error=str(error))
+                self._check_not_behind(response := self._read_view(source, self._listed))
             self._adopt(response)
 
     def _check_not_behind(self, response: Fields) -> None:
@@ -214,7 +264,8 @@ class CredentialFollower(Closeable):
         self._peers = dict(response["peers"])
         self._set_view(view := GatewayView(**response["view"]))
         if not response.get("is_preview"):
-            if outdated := sorted(name for each, name in view.refused.items() if each not in self._notes.view.refused):
+            outdated = sorted(name for each, name in view.refused.items() if each not in self._notes.view.refused)
+            if outdated and not self._is_generated:
                 log.warning(
                     "this gateway's file is outdated; the cluster's settings apply", revoked=", ".join(outdated)
                 )
@@ -259,6 +310,10 @@ class CredentialFollower(Closeable):
         if link is not None:
             with suppress(SeriatimError):
                 link.close()
+
+
+def _fingerprints(values: dict[str, Value]) -> dict[str, str]:
+    return {name: value[SECRETS][0] for name, value in values.items()}
 
 
 def _leads_to_cluster(venue: ClientConfig) -> bool:

@@ -23,17 +23,19 @@ class Notes:
         """The file's fingerprints as they were last reported, or else as they were first read."""
         self.dropped: list[str] = self._stored.get("dropped", [])
         """The fingerprints that the file has had and lost."""
+        self.waiting: list[str] = self._stored.get("waiting", [])
+        """The names whose edits the cluster has not applied."""
         self.view = GatewayView(**self._stored.get("view", {"kind": kind}))
         """The last committed view."""
 
-    def advance(self, listed: dict[str, str]) -> None:
-        """Record that the cluster has the file's edits."""
+    def advance(self, listed: dict[str, str], waiting: list[str]) -> None:
+        """Record that the cluster has the file's edits, except those that are `waiting`."""
         self.dropped = sorted({*self.dropped, *self.baseline.values()} - {*listed.values()})
-        self.baseline = listed
+        self.baseline, self.waiting = listed, waiting
 
     def save(self) -> None:
         """Write the notes if they have changed, unless the cluster has never held any settings."""
-        notes = {"baseline": self.baseline, "dropped": self.dropped, "view": asdict(self.view)}
+        notes = {"baseline": self.baseline, "dropped": self.dropped, "waiting": self.waiting, "view": asdict(self.view)}
         if self._store is None or notes == self._stored or not (self._stored or self.view.revision):
             return
         self._stored = notes

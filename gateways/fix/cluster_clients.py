@@ -1,9 +1,13 @@
 """Merges the clients in a gateway's file with those of its cluster."""
 
+from collections.abc import Iterable, Mapping
 from dataclasses import asdict, dataclass, replace
+from typing import Any
 
 from seriatim.auth._credentials import client_fingerprint, credential
+from seriatim.cluster.settings.gateways.entries import credential_value
 from seriatim.cluster.settings.gateways.view import GatewayView
+from seriatim.cluster.settings.planner import SECRETS, Value
 from seriatim.gateways.fix.settings import Counterparty, FixConfig
 
 NOBODY = Counterparty(comp_id="NOBODY", disabled=True)
@@ -12,7 +16,7 @@ NOBODY = Counterparty(comp_id="NOBODY", disabled=True)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class IssuedClient(Counterparty):
-    """A client that a command has added or rotated. Its `password` is only the fingerprint."""
+    """A client whose password the cluster has set. Its `password` is only the fingerprint."""
 
 
 def credential_of(comp_id: str, party: Counterparty | None, config: FixConfig) -> bytes:
@@ -21,21 +25,48 @@ def credential_of(comp_id: str, party: Counterparty | None, config: FixConfig) -
     return credential("fix-client", comp_id, fingerprint)
 
 
-def listed_clients(config: FixConfig) -> dict[str, str]:
-    """The fingerprint of each client in the file. A disabled one without a password is a mere placeholder."""
-    parties = (party for party in config.counterparties if party.password or not party.disabled)
-    return {party.comp_id: _fingerprint(party, config) for party in parties}
+def client_values(parties: Iterable[Counterparty], gateway_user: str) -> dict[str, Value]:
+    """The planner's value of each client of a file. A disabled one without a password is a mere placeholder."""
+    return {
+        party.comp_id: credential_value(
+            client_fingerprint(party.comp_id, party.password.encode(), gateway_user), asdict(party)
+        )
+        for party in parties
+        if party.password or not party.disabled
+    }
+
+
+def listed_clients(config: FixConfig) -> dict[str, Value]:
+    """The `client_values` of a gateway's file."""
+    return client_values(config.counterparties, config.venue.user)
+
+
+def consistent(clients: Mapping[str, Mapping[str, Any]]) -> dict[str, dict[str, Any]]:
+    """The fields of clients, without the settings that have no meaning together. They may come from several files."""
+    copies = {name for name, fields in clients.items() if fields.get("read_only") or fields.get("drop_copy_of")}
+    result = {name: dict(fields) for name, fields in clients.items()}
+    for name, fields in result.items():
+        if not copies.isdisjoint(sources := fields.get("drop_copy_of", ())):
+            fields.update(drop_copy_of=[each for each in sources if each not in copies], read_only=True)
+        if name in copies or not fields.get("cancel_on_disconnect"):
+            fields.update(cancel_on_disconnect="", keep_good_till=False, keep_on_logout=False)
+    return result
 
 
 def with_cluster_clients(config: FixConfig, view: GatewayView, *, is_closed: bool) -> FixConfig:
-    """`config` with the clients to admit. What a command has set overrides the file."""
-    own, listed = {party.comp_id: party for party in config.counterparties}, listed_clients(config)
-    changed = {name: replace(own[name], disabled=True) for name, each in listed.items() if view.refuses(name, each)}
-    for name, issued in view.valid_issued().items():
-        if name in listed or issued["table"] is not None:
-            fields = (asdict(own[name]) if name in listed else {}) | (issued["table"] or {})
-            changed[name] = IssuedClient(**fields | {"comp_id": name, "password": issued["secret"]})
-    parties = tuple((own | changed).values()) or ((NOBODY,) if is_closed else ())
+    """`config` with the clients to admit. The cluster's settings override the file, which can still disable one."""
+    clients, listed = {party.comp_id: asdict(party) for party in config.counterparties}, listed_clients(config)
+    issued = {name: each for name, each in view.valid_issued().items() if name in listed or each["table"] is not None}
+    for name in listed.keys() - issued:
+        clients[name]["disabled"] |= view.refuses(name, listed[name][SECRETS][0])
+    for name, each in issued.items():
+        own = clients[name] if name in listed else {}
+        clients[name] = own | (each["table"] or {}) | {"comp_id": name, "password": each["secret"]}
+        clients[name] |= {"disabled": True} if own.get("disabled") else {}
+    parties = tuple(
+        (IssuedClient if it in issued else Counterparty)(**each) for it, each in consistent(clients).items()
+    )
+    parties = parties or ((NOBODY,) if is_closed else ())
     return config if parties == config.counterparties else replace(config, counterparties=parties)
 
 

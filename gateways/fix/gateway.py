@@ -47,7 +47,13 @@ from seriatim.gateways.fix.operations import Operations
 from seriatim.gateways.fix.session_list import SessionListQuery
 from seriatim.gateways.fix.session_owners import SessionOwners
 from seriatim.gateways.fix.session_queries import SessionQueries
-from seriatim.gateways.fix.settings import RELOADABLE, FixConfig, check_new_drop_copies, unlisted_sources
+from seriatim.gateways.fix.settings import (
+    RELOADABLE,
+    FixConfig,
+    check_new_drop_copies,
+    check_still_closed,
+    unlisted_sources,
+)
 from seriatim.gateways.fix.status import CONNECTED, DISCONNECTED, LOGGED_ON, REFUSED, Entry, Status, now
 from seriatim.gateways.market_feed import MarketFeed
 from seriatim.gateways.publishers import market_source
@@ -187,8 +193,8 @@ class FixGateway:
         """
         check_settings(config, FixConfig)
         check_gateway_reload(self.config, config, RELOADABLE)
-        if self._own_config.counterparties and not config.counterparties and self._custom_admit is None:
-            raise ConfigError("without any [client.NAME], anyone could log on; keep one, with disabled = true")
+        if self._custom_admit is None:
+            check_still_closed(self._own_config, config)
         venue = config.venue if self._custom_admit is None else ClientConfig()
         self._follower.reload(venue, listed_clients(config), partial(self._reload, config))
 

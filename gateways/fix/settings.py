@@ -2,6 +2,7 @@
 
 import os
 import re
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Annotated, Any, BinaryIO
@@ -195,9 +196,15 @@ def unlisted_sources(config: FixConfig) -> set[str]:
     return sources - {party.comp_id for party in config.counterparties}
 
 
-def check_new_drop_copies(old: FixConfig, new: FixConfig) -> None:
+def check_still_closed(old: FixConfig, new: FixConfig) -> None:
+    """Raise ConfigError if a reload removes the last client."""
+    if old.counterparties and not new.counterparties:
+        raise ConfigError("without any [client.NAME], anyone could log on; keep one, with disabled = true")
+
+
+def check_new_drop_copies(old: FixConfig, new: FixConfig, others: Collection[str] = ()) -> None:
     """Raise ConfigError for an unlisted source or an empty list, unless the removal of a client explains it."""
-    known = {party.comp_id for party in old.counterparties}
+    known = {party.comp_id for party in old.counterparties}.union(others)
     if unknown := unlisted_sources(new) - unlisted_sources(old) - known:
         raise ConfigError(f"drop-copy-of names {min(unknown)!r}, which is not a trading client; check the spelling")
     for party in new.counterparties:
@@ -211,6 +218,16 @@ def check_comp_id(name: str) -> None:
         raise ConfigError(f"{name!r} is not a valid CompID: expected text without control characters")
 
 
+def read_clients(path: Path, table: Mapping[str, Any]) -> list[Counterparty]:
+    """Read the tables `[client.NAME]` of the file at `path`. Raises ConfigError."""
+    return [
+        from_table(
+            Counterparty, each, f"[client.{name}]", path.parent, comp_id=name, read_only=each.get("drop-copy-of") == []
+        )
+        for name, each in named_tables(table, "client")
+    ]
+
+
 def read_config(path: Path, aeron_dir: str) -> FixConfig:
     """Read a TOML file. Raises ConfigError, which names the file.
 
@@ -221,17 +238,7 @@ def read_config(path: Path, aeron_dir: str) -> FixConfig:
         for name in ("listen", "market-data"):
             if not isinstance(table.get(name, []), list):
                 address_of(table[name])  # Raises ConfigError for an invalid single address.
-        counterparties = [
-            from_table(
-                Counterparty,
-                client,
-                f"[client.{name}]",
-                path.parent,
-                comp_id=name,
-                read_only=client.get("drop-copy-of") == [],
-            )
-            for name, client in named_tables(table, "client")
-        ]
+        counterparties = read_clients(path, table)
         return from_table(
             FixConfig,
             table,

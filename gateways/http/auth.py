@@ -5,6 +5,7 @@ import asyncio
 from starlette.requests import HTTPConnection
 
 from seriatim._core.http_server import Throttle
+from seriatim.auth._api_keys import IMPLIED_SCOPES
 from seriatim.gateways.http.cluster_keys import credential_of
 from seriatim.gateways.http.errors import HttpError, key_revoked
 from seriatim.gateways.http.key_directory import Owner
@@ -13,7 +14,6 @@ from seriatim.gateways.http.keys import ApiKey, Scope, hash_of
 
 Headers = list[tuple[bytes, bytes]]
 """ASGI headers, with lower-case names."""
-IMPLIED_SCOPES = {Scope.TRADE: Scope.READ, Scope.ADMINISTER: Scope.OPERATE}
 
 
 class KeyHolder:

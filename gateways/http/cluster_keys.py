@@ -1,9 +1,13 @@
 """Merges the API keys in a gateway's file with those of its cluster."""
 
-from dataclasses import asdict, dataclass, field
+from collections.abc import Iterable
+from dataclasses import dataclass, field
+from typing import Any
 
 from seriatim.auth._credentials import credential, key_fingerprint
+from seriatim.cluster.settings.gateways.entries import credential_value
 from seriatim.cluster.settings.gateways.view import GatewayView
+from seriatim.cluster.settings.planner import Value
 from seriatim.gateways.http.keys import ApiKey
 from seriatim.gateways.http.settings import HttpConfig
 
@@ -21,16 +25,20 @@ def credential_of(key: ApiKey) -> bytes:
     return credential("api-key", key.name, key_fingerprint(key.hash)) if isinstance(key, ClusterKey) else b""
 
 
-def listed_keys(config: HttpConfig) -> dict[str, str]:
-    """The fingerprint of each key in the file."""
-    return {key.name: key_fingerprint(key.hash) for key in config.keys}
+def key_values(keys: Iterable[ApiKey]) -> dict[str, Value]:
+    """The planner's value of each key of a file."""
+    return {key.name: credential_value(key_fingerprint(key.hash), _fields(key)) for key in keys}
+
+
+def _fields(key: ApiKey) -> dict[str, Any]:
+    return {name: getattr(key, name) for name in ApiKey.__slots__}
 
 
 def effective_keys(config: HttpConfig, view: GatewayView, *, is_cluster: bool) -> tuple[ApiKey, ...]:
-    """The keys to accept. What a command has set overrides the file."""
+    """The keys to accept. The cluster's settings override the file."""
     if not is_cluster:
         return config.keys
-    own = {key.name: asdict(key) for key in config.keys}
+    own = {key.name: _fields(key) for key in config.keys}
     issued = {
         name: own.get(name, {}) | (each["table"] or {}) | {"name": name, "hash": each["secret"]}
         for name, each in view.valid_issued().items()
@@ -39,7 +47,7 @@ def effective_keys(config: HttpConfig, view: GatewayView, *, is_cluster: bool) -
     hashes = {fields["hash"] for fields in issued.values()}
     valid = {
         name: own[name]
-        for name, fingerprint in listed_keys(config).items()
-        if name in issued or not (view.refuses(name, fingerprint) or own[name]["hash"] in hashes)
+        for name in own
+        if name in issued or not (view.refuses(name, key_fingerprint(own[name]["hash"])) or own[name]["hash"] in hashes)
     }
     return tuple(ClusterKey(**fields, tag_key=view.tag_key) for fields in (valid | issued).values())

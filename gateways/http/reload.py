@@ -8,7 +8,7 @@ from functools import partial
 from seriatim.cluster.settings.gateways.view import GatewayView
 from seriatim.gateways.credentials.follower import CredentialFollower
 from seriatim.gateways.http.auth import Authenticator
-from seriatim.gateways.http.cluster_keys import effective_keys, listed_keys
+from seriatim.gateways.http.cluster_keys import effective_keys, key_values
 from seriatim.gateways.http.market_data import MarketDataServer
 from seriatim.gateways.http.settings import RELOADABLE, HttpConfig
 from seriatim.gateways.http.venue_link import VenueLink
@@ -46,7 +46,7 @@ class GatewayReload:
         """Apply these settings, from any thread. Nothing changes if it raises ConfigError. Raises NoAnswer."""
         check_gateway_reload(self._config, config, RELOADABLE)
         tls = None if config.tls is None else LoadedTls(config.tls, self.tls_context.current)
-        self._follower.reload(config.venue, listed_keys(config), partial(self._apply_in_loop, config, tls))
+        self._follower.reload(config.venue, key_values(config.keys), partial(self._apply_in_loop, config, tls))
         if self._follower.is_cluster:  # a newer view may have overtaken the one that was applied
             self._loop.call_soon_threadsafe(self._follow)
 

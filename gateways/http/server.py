@@ -20,7 +20,7 @@ from seriatim.gateways.credentials.follower import CredentialFollower
 from seriatim.gateways.http.app import make_app
 from seriatim.gateways.http.auth import Authenticator
 from seriatim.gateways.http.body import BodyReader
-from seriatim.gateways.http.cluster_keys import effective_keys, listed_keys
+from seriatim.gateways.http.cluster_keys import effective_keys, key_values
 from seriatim.gateways.http.connection import Connection, Connections
 from seriatim.gateways.http.key_directory import KeyDirectory
 from seriatim.gateways.http.market_data import MarketDataServer
@@ -45,6 +45,7 @@ def serve(
     on_reloadable: OnReloadable = lambda _: None,
     _file: Path | None = None,
     _on_keys: Callable[[KeyDirectory], None] = lambda _: None,
+    _on_follower: Callable[[CredentialFollower], None] = lambda _: None,
 ) -> None:
     """Serve until `ended()` is true, and pass its addresses to `on_start`. Raises ConfigError if it cannot listen,
     SeriatimError if a single node is unreachable. It waits for a cluster's leader, and for a recorder.
@@ -56,8 +57,9 @@ def serve(
         open_listening_socket(config.listen) as listener,
         MarketDataServer(config) as market_data,
         asyncio.Runner(loop_factory=uvloop.new_event_loop) as runner,
-        CredentialFollower("http", config.venue, listed_keys(config), _file) as follower,
+        CredentialFollower("http", config.venue, key_values(config.keys), _file) as follower,
     ):
+        _on_follower(follower)
         host, port = listener.getsockname()[:2]
         with Counts("http", f"{host}:{port}", config.venue.aeron_dir) as counts:
             runner.run(

@@ -6,9 +6,9 @@ import pytest
 
 from seriatim.cluster.access import cluster_file_of, peer_address
 from seriatim.cluster.admin.file_edit import check_text
-from seriatim.cluster.settings.addresses.edits import FileEdits, Membership
 from seriatim.cluster.settings.addresses.entries import Nodes, listed_nodes, new_entry, removal
 from seriatim.cluster.settings.addresses.text import file_revision, render, updated
+from seriatim.cluster.settings.addresses.view import FileEdits, Membership
 from seriatim.errors import ConfigError
 
 FILE = Path("/venue/cluster.toml")
@@ -75,6 +75,13 @@ def test_an_edit_of_a_stale_file_changes_only_the_edited_key():
     held = HELD | edits(TEXT, MOVED).changes(HELD)
     changed = edits(TEXT, TEXT.replace("b:3", "b:4")).changes(held)
     assert changed[2]["addresses"] == nodes(MOVED.replace("b:3", "b:4"))[2]["addresses"]
+
+
+def test_an_edit_of_a_stale_file_overwrites_no_newer_move_of_another_node():
+    held, elsewhere = HELD | edits(TEXT, MOVED).changes(HELD), TEXT.replace("b:1", "d:1")
+    stale = edits(TEXT, elsewhere, 1)
+    assert (stale.changes(held), list(stale.plan(held).objections)) == ({}, ["node/2"])
+    assert peers(edits(TEXT, elsewhere, 1, own_id=2).changes(held)) == {2: "d:1"}
 
 
 def test_only_a_file_that_knew_a_standby_removes_it_and_no_file_brings_a_node_back():

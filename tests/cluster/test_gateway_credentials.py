@@ -256,9 +256,11 @@ def test_a_restart_passes_edits_on_and_an_old_copy_revives_nothing(venue: Venue)
     with Gateway(venue, "http", tables) as edited, Gateway(venue, "http", tables) as other:
         edited.restart(key("b") + key("c"))
         assert (edited.orders(*"abc"), other.orders(*"abc")) == ([401, 201, 201], [401, 201, 401])
-        edited.restart(key("a"))
+        edited.restart(tables)
         assert (edited.orders("a"), other.orders(*"ab")) == ([401], [401, 201])
         venue.admin("api-key remove b")
+        edited.write("")
+        venue.reload()
         edited.write(tables)
         assert "old copy" in run_main("admin", "reload", "--aeron-dir", venue.aeron_dir).stdout
         assert edited.orders("b") == other.orders("b") == [401]

@@ -8,8 +8,8 @@ import pytest
 from seriatim._reload.change import Change
 from seriatim.auth._credentials import client_fingerprint, key_fingerprint
 from seriatim.client._named_sessions import GatewaySession, NamedSession
-from seriatim.cluster.settings.gateways.edits import FileEdit
-from seriatim.cluster.settings.gateways.entries import plan_command
+from seriatim.cluster.settings.commands import plan_command
+from seriatim.cluster.settings.gateways.own_file import OwnFile
 from seriatim.cluster.settings.gateways.view import view_of
 from seriatim.cluster.settings.table import Changes, Settings
 from seriatim.errors import ConfigError
@@ -17,7 +17,7 @@ from seriatim.gateways.fix.admission import Logon, NotAdmitted, admission
 from seriatim.gateways.fix.cluster_clients import with_cluster_clients
 from seriatim.gateways.fix.session_owners import SessionOwners
 from seriatim.gateways.fix.settings import Counterparty, FixConfig
-from seriatim.gateways.http.cluster_keys import ClusterKey, effective_keys, listed_keys
+from seriatim.gateways.http.cluster_keys import ClusterKey, effective_keys
 from seriatim.gateways.http.key_sessions import assign_sessions, tag_of
 from seriatim.gateways.http.keys import ApiKey, hash_of
 from seriatim.gateways.http.settings import HttpConfig
@@ -45,10 +45,11 @@ class Gateway:
 
     def edit(self, restorable: str = "", /, **keys: str) -> None:
         config = HttpConfig(keys=[ApiKey(name=name, hash=hash_of(secret)) for name, secret in keys.items()])
-        new, lost = listed_keys(config), [key_fingerprint(hash_of(secret)) for secret in restorable]
-        edit = FileEdit("api-key", self.user, new if self.listed is None else self.listed, new, self.pins, lost)
-        self.cluster.commit(edit.plan(self.cluster.settings))
-        assert edit.plan(self.cluster.settings) == {}, "a report can be repeated"
+        new = {key.name: key_fingerprint(key.hash) for key in config.keys}
+        lost = [key_fingerprint(hash_of(secret)) for secret in restorable]
+        edit = OwnFile("api-key", self.user, new if self.listed is None else self.listed, new, self.pins, lost)
+        self.cluster.commit(edit.plan(self.cluster.settings).changes)
+        assert edit.plan(self.cluster.settings).changes == {}, "a report can be repeated"
         self.config, self.listed = config, new
 
     def accepts(self) -> str:
@@ -77,6 +78,7 @@ def test_no_reload_undoes_a_command(cluster: Cluster):
     cluster.command("remove", "a")
     with pytest.raises(ConfigError, match="old copy"):
         gateway.edit("1", a="1")
+    assert gateway.accepts() == ""
     gateway.edit(a="2")
     assert gateway.accepts() == "2"
 
@@ -90,12 +92,12 @@ def test_a_command_reaches_keys_that_were_never_reported(cluster: Cluster):
     assert Gateway(cluster, b="3").accepts() == ""
 
 
-def test_an_edit_yields_to_a_command_that_its_gateway_has_missed(cluster: Cluster):
+def test_only_a_withdrawal_overrides_a_command_that_its_gateway_has_missed(cluster: Cluster):
     stopped = Gateway(cluster, a="1", b="2")
     cluster.command("remove", "a")
     cluster.command("add", "b", "2")
     stopped.edit(a="3")
-    assert stopped.accepts() == "2"
+    assert stopped.accepts() == ""
 
 
 def test_a_gateway_user_cannot_override_the_keys_of_others(cluster: Cluster):
@@ -130,7 +132,7 @@ def test_a_command_that_a_gateway_could_not_serve_is_refused(cluster: Cluster, a
 
 def test_a_fix_gateway_gets_no_password_and_nothing_of_other_files(cluster: Cluster):
     other = {"OTHER": client_fingerprint("OTHER", b"weak")}
-    cluster.commit(FileEdit("fix-client", "", other, other, {}, []).plan(cluster.settings))
+    cluster.commit(OwnFile("fix-client", "", other, other, {}, []).plan(cluster.settings).changes)
     cluster.commit(plan_command(Change("add", "fix", "ACME", "open sesame"), cluster.settings))
     view = view_of(cluster.settings, "fix-client", {})
     assert "sesame" not in json.dumps(cluster.settings.entries)
@@ -143,7 +145,7 @@ def test_a_fix_gateway_gets_no_password_and_nothing_of_other_files(cluster: Clus
 
 def test_a_gateway_that_gets_another_user_revokes_no_client_of_the_former(cluster: Cluster):
     old, new = ({"OPEN": client_fingerprint("OPEN", b"", user)} for user in ("", "gateway"))
-    cluster.commit(FileEdit("fix-client", "gateway", old, new, {}, []).plan(cluster.settings))
+    cluster.commit(OwnFile("fix-client", "gateway", old, new, {}, []).plan(cluster.settings).changes)
     assert view_of(cluster.settings, "fix-client", old).refused == {}
 
 

@@ -152,7 +152,7 @@ def test_a_stale_or_missing_venue_file_undoes_nothing(hosts: Hosts):
     second.start()
     wait_for(lambda: "sink started" in second.log.read_text())
     assert state() == ("Europe/Paris", 3)
-    assert "the venue file may be outdated" in second.log.read_text()
+    wait_for(lambda: "the venue file differs from the log" in second.log.read_text())
     first.run("admin", "operator-key", "rotate", hosts.folder / "new.key", "--keep-old")
     wait_for(lambda: second.log.read_text().count("sink started") == 2)
     leader = hosts.await_voters(2)["leader"]
@@ -166,7 +166,9 @@ def test_a_stale_or_missing_venue_file_undoes_nothing(hosts: Hosts):
     wait_for(lambda: "no leader" in str(request(second.ports["metrics"], "/ready")))
     first.start()
     assert second.locations
-    assert state() == ("Europe/Paris", 4)
+    assert state() == ("Europe/Paris", 3)
+    second.run("admin", "settings", "apply", second.folder / "venue.toml")
+    assert state() == ("Asia/Tokyo", 4)
 
 
 def test_up_runs_the_machines_of_an_initialised_cluster_and_restarts_a_member(hosts: Hosts):

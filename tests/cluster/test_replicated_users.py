@@ -51,7 +51,7 @@ def running(*names: str) -> Iterator[SupervisedCluster]:
     give_own_files(cluster := new_cluster(Path.cwd()), *names)
     with cluster:
         for member in cluster.members:
-            wait_for(lambda journal=member.journal: SettingsStore(journal).load("user-files")["is_merged"])
+            wait_for(lambda journal=member.journal: not SettingsStore(journal).load("member-files")["is_first"])
         yield cluster
 
 
@@ -98,7 +98,7 @@ def test_an_edit_of_one_file_applies_everywhere_but_an_old_copy_or_a_missing_opt
         assert admitted(cluster, first) == {"bob", "cy"}
         cluster.stop()
         del first.command[-2:]
-        list_users(2, "ann", "bob")
+        list_users(2, "ann", "bob", "cy")
         list_users(3, "ann", "bob", "dan")
         cluster.start()
         wait_logged(second, "old copy")

@@ -134,7 +134,7 @@ class MixedCluster:
 
     def check_users(self) -> None:
         for member in self.cluster.members:
-            wait_for(lambda journal=member.journal: SettingsStore(journal).load("user-files")["is_merged"])
+            wait_for(lambda journal=member.journal: not SettingsStore(journal).load("member-files")["is_first"])
             assert admitted(self.cluster, member) == {"desk", "joiner"}
 
 

@@ -10,6 +10,7 @@ from seriatim.auth.users import User
 from seriatim.client import Client
 from seriatim.cluster.clients import client_config
 from seriatim.cluster.member import ClusterMember
+from seriatim.cluster.settings.store import SettingsStore
 from seriatim.errors import LogonRefused
 from seriatim.metrics.counters import node_counts
 from seriatim.schemas import RefusalReason, Roles
@@ -30,9 +31,8 @@ def test_both_options_apply_without_a_restart_and_under_the_next_leader(tmp_path
     members: dict[ClusterMember, ExitStack] = {}
 
     def install(**options: object) -> None:
-        for member in members:
-            run = member._active_run
-            run.set_users(replace(member.config, **options), (set(), set(), set()), run.enforced_revision, 10_000)
+        member = next(iter(members))
+        member.reload(replace(member.config, **options))
 
     def counters(name: str) -> list[int]:
         return [node_counts(member.config.aeron_dir)[name] for member in members]
@@ -46,7 +46,9 @@ def test_both_options_apply_without_a_restart_and_under_the_next_leader(tmp_path
             members[member] = stack.enter_context(ExitStack())
             members[member].enter_context(member)
         listed = stack.enter_context(Client(gateway, name="never expires"))
-        wait_for(lambda: all(member._active_run.enforced_revision for member in members))
+        wait_for(
+            lambda: all(not SettingsStore(member.config.journal).load("member-files")["is_first"] for member in members)
+        )
         with Client(gateway, on_behalf_of="somebody") as unlisted:
             install(listed_users_only=True)
             with pytest.raises(LogonRefused):

@@ -9,12 +9,15 @@ import pytest
 from seriatim._reload.change import Change
 from seriatim.auth.users import User
 from seriatim.cluster.admin.init import init_cluster
+from seriatim.cluster.settings.commands import plan_command
+from seriatim.cluster.settings.held import node_values
 from seriatim.cluster.settings.inherited import inherit
+from seriatim.cluster.settings.planner import Baseline
+from seriatim.cluster.settings.proposal import Proposal
 from seriatim.cluster.settings.sealing import Cipher, SealedSettings, key_id
 from seriatim.cluster.settings.store import SettingsStore
 from seriatim.cluster.settings.table import Settings
-from seriatim.cluster.settings.users.edits import Baseline, plan_edits
-from seriatim.cluster.settings.users.entries import KEYS_UNKNOWN, entries_of, plan_command, recorder_users, with_users
+from seriatim.cluster.settings.users.entries import KEYS_UNKNOWN, entries_of, recorder_users, with_users
 from seriatim.config import NodeConfig, RecorderConfig
 from seriatim.errors import ConfigError
 from seriatim.journal.member import MEMBER_WAL_BYTES_MIN
@@ -38,12 +41,16 @@ class Cluster:
         self.read(1, ann="a1")
         self.read(2, ann="a1")
 
-    def read(self, member: int, *, is_reload: bool = False, **keys) -> None:
-        users = entries_of(NodeConfig(journal=NODE.journal, key=NODE.key, users=users_of(**keys)))
-        baseline = self.baselines.get(member) or Baseline(users)
-        self.settings = self.settings.changed(plan_edits(baseline, users, self.settings, is_reload=is_reload))
-        assert plan_edits(baseline, users, self.settings, is_reload=is_reload) == {}  # as after a lost response
-        self.baselines[member] = baseline.advanced(users)
+    def read(self, member: int, *, is_reload: bool = False, **keys) -> dict[str, str]:
+        """Return the state of each edit that is left."""
+        entries = node_values(NodeConfig(journal=NODE.journal, key=NODE.key, users=users_of(**keys)))
+        baseline = self.baselines.get(member) or Baseline(is_first=True)
+        proposal = Proposal(entries, f"member {member}", baseline, {}, not is_reload, baseline.dropped * is_reload)
+        outcome = proposal.plan(self.settings)
+        self.settings = self.settings.changed(outcome.changes)
+        assert proposal.plan(self.settings).changes == {}  # as after a lost response
+        self.baselines[member] = outcome.baseline
+        return {name.removeprefix("user/"): each.state for name, each in outcome.objections.items()}
 
     def command(self, action: str, name: str, key: str = "", **fields) -> None:
         change = Change(action, "users", name, key, {"roles": ["trade"]}, **fields)
@@ -86,19 +93,38 @@ def test_edits_apply_from_one_file_or_from_all(held: Cluster):
 
 
 def test_an_edit_of_an_outdated_entry_changes_only_what_was_edited(held: Cluster):
-    held.read(1, ann="a2", roles=Roles.GATEWAY)
-    held.read(2, ann="a1", roles=Roles.TRADE | Roles.OBSERVE)
-    held.check(ann="a2", roles=Roles.GATEWAY | Roles.OBSERVE)
-    held.read(2, ann="a3 a1", roles=Roles.TRADE | Roles.OBSERVE)
-    held.check(ann="a3", roles=Roles.GATEWAY | Roles.OBSERVE)
+    held.read(1, ann="a2")
+    assert held.read(2, ann="a1", roles=Roles.TRADE | Roles.OBSERVE) == {}
+    held.check(ann="a2", roles=Roles.TRADE | Roles.OBSERVE)
+    assert held.read(2, ann="a3 a1", roles=Roles.TRADE) == {"ann": "conflict"}
+    held.check(ann="a2")
 
 
-@pytest.mark.parametrize("is_reload", [False, True])
-def test_only_a_command_restores_what_a_command_has_revoked(held: Cluster, is_reload: bool):
+@pytest.mark.parametrize("has_restarted", [False, True])
+def test_a_late_edit_gives_back_no_role_although_the_log_is_as_the_file_left_it(held: Cluster, has_restarted: bool):
+    held.read(1, ann="a1", roles=Roles.TRADE | Roles.ADMINISTER)
+    held.command("change", "ann")
+    if has_restarted:
+        held.read(2, ann="a1")
+    for is_reload in (False, True):
+        assert held.read(2, is_reload=is_reload, ann="a1", roles=Roles.TRADE | Roles.ADMINISTER) == {"ann": "conflict"}
+        held.check(ann="a1")
+
+
+def test_deleting_a_table_that_was_in_conflict_removes_the_user(held: Cluster):
+    held.command("add", "bob", "b1")
+    assert held.read(1, ann="a1", bob="b2") == {"bob": "conflict"}
+    held.read(1, ann="a1")
+    held.check(ann="a1")
+
+
+def test_only_a_command_restores_what_a_command_has_revoked(held: Cluster):
     held.command("remove", "ann")
     held.read(1)
     with pytest.raises(ConfigError, match="old copy"):
-        held.read(1, is_reload=is_reload, ann="a1")
+        held.read(1, is_reload=True, ann="a1")
+    assert held.read(1, ann="a1") == {"ann": "invalid"}
+    held.check()
     held.command("add", "ann", "a1")
     held.check(ann="a1")
 
@@ -106,11 +132,22 @@ def test_only_a_command_restores_what_a_command_has_revoked(held: Cluster, is_re
 def test_a_files_revocation_is_undone_only_by_a_reload_of_that_file(held: Cluster):
     held.read(1, ann="a1", bob="b1")
     held.read(1, ann="a1")
-    for member, is_reload in ((1, False), (2, True)):
-        with pytest.raises(ConfigError, match="'bob'"):
-            held.read(member, is_reload=is_reload, ann="a1", bob="b1")
+    with pytest.raises(ConfigError, match="bob"):
+        held.read(2, is_reload=True, ann="a1", bob="b1")
     held.read(1, is_reload=True, ann="a1", bob="b1")
     held.check(ann="a1", bob="b1")
+    held.read(1, ann="a1")
+    assert held.read(1, bob="b1") == held.read(1, is_reload=True, bob="b1") == {"bob": "invalid"}
+    held.check()
+
+
+def test_an_invalid_entry_refuses_a_reload_but_blocks_nothing_once_a_start_has_left_it(held: Cluster):
+    held.command("add", "bob", "b1")
+    with pytest.raises(ConfigError, match="same key"):
+        held.read(1, is_reload=True, ann="a1", twin="b1", cy="c1")
+    assert held.read(1, ann="a1", twin="b1", cy="c1") == {"twin": "invalid"}
+    assert held.read(1, is_reload=True, twin="b1", cy="c1") == {"twin": "invalid"}
+    held.check(bob="b1", cy="c1")
 
 
 @pytest.mark.parametrize("change", [("add", "ann", "a3"), ("rotate", "ann", "a3"), ("remove", "typo"), ("remove", "")])
@@ -120,13 +157,10 @@ def test_a_command_that_does_not_fit_is_refused(held: Cluster, change):
         held.command(*change, keeps_old=True)
 
 
-def test_a_start_with_the_files_from_before_an_overlap_keeps_the_new_key(held: Cluster):
-    held.read(1, ann="a2 a1")
-    held.read(2, ann="a1")
-    with pytest.raises(ConfigError, match="old copy"):
-        held.read(1, ann="a1")
-    held.read(1, is_reload=True, ann="a1")
-    held.check(ann="a1")
+def test_a_start_with_the_files_from_before_a_rotation_keeps_the_new_key(held: Cluster):
+    held.read(1, ann="a2")
+    assert held.read(1, ann="a1") == {"ann": "invalid"}
+    held.check(ann="a2")
 
 
 def test_giving_the_new_key_to_a_member_that_was_down_does_not_end_the_overlap(held: Cluster):
@@ -141,8 +175,8 @@ def test_a_start_revives_no_user_and_no_key_from_before_the_upgrade(held: Cluste
     held.read(3, ann="a0")
     held.read(3, ann="a1")
     for old_copy in ({"ann": "a0"}, {"ann": "a1", "bob": "b1"}):
-        with pytest.raises(ConfigError, match="old copy"):
-            held.read(3, **old_copy)
+        assert held.read(3, **old_copy)
+        held.check(ann="a1")
 
 
 def test_a_recorder_follows_the_cluster_and_keeps_its_own_users(held: Cluster):

@@ -65,6 +65,7 @@ CLUSTER: Series = {
     "b node_wall_clock_ahead_seconds": 0.2,
 }
 STANDBY: Series = {"s node_up": 0, 's standby_behind_seconds name="9"': 29, 's standby_members_reached name="9"': 1}
+CONFLICTS = 'a config_differences state="conflict"'
 DENIED = 'a node_refusals_total reason="LogonDenied"'
 
 
@@ -98,6 +99,8 @@ FAULTS: list[tuple[str, Series, Series]] = [
     ("SinkBehind", SINGLE, {"a recorder_seq": 220_000}),
     ("RepeatedLogonFailures", SINGLE, {DENIED: lambda t: t}),
     ("RepeatedLogonFailures", {**SINGLE, DENIED: None}, {DENIED: 500}),
+    ("SettingsDiffer", {**SINGLE, CONFLICTS: 0}, {CONFLICTS: 1}),
+    ("", {**SINGLE, 'a config_differences state="unlisted"': 1}, {}),
     ("ReloadRefused", SINGLE, {"a config_last_reload_refused": 1}),
     ("CertificateExpiring", SINGLE, {"a config_certificate_expiry_seconds": 2 * DAY_S}),
     ("CertificateExpiring CertificateExpiryImminent", SINGLE, {"a config_certificate_expiry_seconds": DAY_S}),

@@ -81,6 +81,10 @@ TESTED_ELSEWHERE = {
         )
         for command in ("token cluster.toml", "join venue TOKEN", "join venue TOKEN --replace 3")
     },
+    **dict.fromkeys(
+        (f"seriatim admin settings {command}" for command in ("show", "diff venue.toml", "apply venue.toml")),
+        "tools/admin/test_settings.py::test_a_conflict_is_reported_everywhere_until_apply_decides",
+    ),
     "seriatim doctor my-venue": (
         "tools/test_doctor.py::test_a_single_node_is_checked_before_its_start_and_while_it_runs"
     ),

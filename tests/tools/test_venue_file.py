@@ -1,4 +1,4 @@
-"""The venue file: its reader, the commands for its instruments, and reloads in a running venue."""
+"""The venue file: its reader, and reloads in a running venue."""
 
 import json
 import os
@@ -15,15 +15,13 @@ from seriatim import Client, ClientConfig, administer
 from seriatim._transport.control import local_processes
 from seriatim.auth.keys import write_key
 from seriatim.client import fetch_instruments
-from seriatim.engine import AmendInstrument, AssignCalendar, Funds, Instrument, InstrumentTable, TradingPhase
+from seriatim.engine import AssignCalendar, Instrument, TradingPhase
 from seriatim.engine.calendars import HOLIDAY
 from seriatim.errors import CommandRejected, ConfigError, LogonRefused
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.http.keys import hash_of, new_secret
 from seriatim.tools.options.venue_file import command_named
 from seriatim.venue.file import VenueFile, read_venue_file
-from seriatim.venue.funds_plan import FundsPlanner
-from seriatim.venue.listing import InstrumentEntry, Listing, plan_steps
 from seriatim.venue.settings_files import SettingsFiles, create_keys, settings_files
 from tests.command_line import output_of
 from tests.gateways.http_venue import KEYS, HttpClient
@@ -144,20 +142,6 @@ def test_a_misspelt_user_is_reported(folder: Path):
     assert [entry["user"] for entry in logs] == ["Alice"]
 
 
-def test_an_edited_table_amends_an_instrument_but_a_stale_table_reverts_nothing():
-    first, second = (InstrumentEntry("OAK", Decimal(tick), Decimal(1), "") for tick in ("0.01", "0.05"))
-
-    def commands(previous: Listing | None, retired: dict[int, int | None]) -> list[object]:
-        table = InstrumentTable([first.terms(1), second.terms(2)], retired)
-        return [
-            command for _, command in plan_steps(Listing((first,)), previous, table, FundsPlanner(Funds(), pytest.fail))
-        ]
-
-    assert commands(None, {1: 2}) == [AssignCalendar(2)]
-    assert commands(None, {1: 2, 2: None}) == commands(Listing((first,)), {1: 2}) == []
-    assert commands(Listing((second,)), {1: 2}) == [AmendInstrument(2, first.terms(3)), AssignCalendar(3)]
-
-
 @pytest.mark.system
 @pytest.mark.timeout(600)
 def test_a_running_venue_applies_routine_changes_and_refuses_a_bad_file_as_a_whole(folder: Path):
@@ -192,8 +176,8 @@ def test_a_running_venue_applies_routine_changes_and_refuses_a_bad_file_as_a_who
         with pytest.raises(CommandRejected, match=r"not allowed|role"):
             administer(bob, AssignCalendar(1))
         bob.close()
-        file.write_text(re.sub(r"\[fix.client.*\n(user.*)?", "", changed))  # only the running gateway rejects this
-        with pytest.raises(ConfigError, match="fix: without any"):
+        file.write_text(re.sub(r"\[fix.client.*\n(user.*)?", "", changed))
+        with pytest.raises(ConfigError, match=r"\[fix\]: without any"):
             control.request("reload", BOUND_S)
         assert web.request("GET", "/orders", who="added").status == 401
         assert fetch_instruments(config("bob"))["OAK"].id == 1

@@ -7,11 +7,16 @@ from decimal import Decimal
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from structlog.testing import capture_logs
 
+from seriatim.cluster.settings.differences import reasons
+from seriatim.cluster.settings.listing import listed_in
+from seriatim.cluster.settings.planner import Baseline
+from seriatim.cluster.settings.table import Settings
 from seriatim.engine import (
+    AmendInstrument,
     Asset,
     Command,
+    DelistInstrument,
     Deposit,
     Engine,
     FundedInstrument,
@@ -28,9 +33,9 @@ from seriatim.engine.settings import settings_of
 from seriatim.errors import ConfigError
 from seriatim.sequencer.settings import VenueSettings
 from seriatim.venue.funding import check_sizes
-from seriatim.venue.funds_plan import FundsPlanner
-from seriatim.venue.host.edits import digests_of, merge_edits
-from seriatim.venue.listing import Listing, plan_steps, read_listing
+from seriatim.venue.listing import read_listing
+from seriatim.venue.settings.declared import listing_values
+from seriatim.venue.settings.listing_plan import HeldListing, ListingOutcome
 from tests.root.page_reader import blocks, pages
 
 EXAMPLE = next(blocks(pages()["operations/venue-file"].read_text().partition("## Assets and fees")[2])).text
@@ -39,33 +44,48 @@ NO_CAP = EXAMPLE.replace('fee-cap = "0.5%"', "")
 NO_USER_RATES = re.sub(r".*bp.*\n", "", EXAMPLE)
 
 
-def read(text: str) -> Listing:
-    return read_listing(tomllib.loads(text))
+def read(text: str) -> dict:
+    return listing_values(read_listing(tomllib.loads(text)))
 
 
 class ListedEngine:
     """An engine that was started with a file, and has one live order."""
 
     def __init__(self, text: str = EXAMPLE) -> None:
-        self.engine, self.listing = Engine(), Listing()
+        self.engine, self.revisions, self.baseline = Engine(), Settings(), Baseline()
         self.load(text, is_start=True)
         self.apply(Deposit("bank", 1, "", "BTC", 1), NewOrder(1, 1, Side.SELL, 1, 100))
 
     def settings(self) -> VenueSettings:
         snapshot = self.engine.snapshot()
-        return VenueSettings(0, 0, (), settings_of(snapshot), live_orders(snapshot))
+        return VenueSettings(0, 0, (), settings_of(snapshot), live_orders(snapshot), self.engine.funds())
 
     def apply(self, *commands: Command) -> None:
         for command in commands:
             assert not isinstance(event := self.engine.apply(1, command)[0], Rejected), event
 
-    def plan(self, text: str, *, is_start: bool = False) -> list[Command]:
-        table, planner = self.settings().engine.instrument_table(), FundsPlanner(self.engine.funds(), self.settings)
-        return [command for _, command in plan_steps(read(text), None if is_start else self.listing, table, planner)]
+    @property
+    def held(self) -> HeldListing:
+        return HeldListing(listed_in(self.settings()), self.revisions)
 
-    def load(self, text: str, *, is_start: bool = False) -> None:
-        self.apply(*self.plan(text, is_start=is_start))
-        self.listing = read(text)
+    def outcome(self, text: str, *, is_start: bool = False) -> ListingOutcome:
+        return self.held.plan(read(text), self.held.start_baseline(read(text)) if is_start else self.baseline, "a file")
+
+    def plan(self, text: str) -> list[Command]:
+        if (outcome := self.outcome(text)).objections:
+            raise ConfigError(reasons(outcome.objections))
+        return [command for commands in outcome.commands.values() for command in commands]
+
+    def load(self, text: str, *, is_start: bool = False) -> list[str]:
+        """Return the states of the edits that are left."""
+        outcome = self.outcome(text, is_start=is_start)
+        self.apply(*(command for commands in outcome.commands.values() for command in commands))
+        self.baseline, self.revisions = outcome.baseline, self.revisions.changed(outcome.changes)
+        assert self.outcome(text).commands == {}
+        return [each.state for each in outcome.objections.values()]
+
+    def differing(self, text: str) -> list[str]:
+        return [each.name for each in self.held.differences(read(text))]
 
     @property
     def basis_points(self) -> list[Decimal]:
@@ -75,7 +95,7 @@ class ListedEngine:
 
 @pytest.mark.parametrize("rate", ["10bp", "10 BPS", "+.100 %", "0.1\N{NO-BREAK SPACE}%"])
 def test_another_spelling_of_a_rate_is_no_edit(rate: str):
-    assert digests_of(read(EXAMPLE.replace("0.1%", rate))) == digests_of(read(EXAMPLE))
+    assert read(EXAMPLE.replace("0.1%", rate)) == read(EXAMPLE)
 
 
 @pytest.mark.parametrize(
@@ -136,10 +156,10 @@ def test_rates_change_within_the_cap_and_orders_stay():
         (EXAMPLE, NO_CAP.replace("0.2%", "0.6%"), "live orders.*0.5%.*0.6%"),
         (EXAMPLE, EXAMPLE.replace("= 10", "= 12"), "asset.USD.*10 decimals"),
         (EXAMPLE, EXAMPLE.replace('"USD"', '"EUR"').replace(".USD", ".EUR"), "BTC for USD"),
-        (EXAMPLE, UNFUNDED.replace("0.01", "0.001"), "11 decimals"),
+        (EXAMPLE, UNFUNDED.replace("0.01", "0.001"), "permanent"),
         (UNFUNDED, EXAMPLE, "live orders"),
     ],
-    ids=["cap", "decimals", "assets", "sizes", "funding"],
+    ids=["cap", "decimals", "assets", "unfunding", "funding"],
 )
 def test_a_change_that_the_venue_would_reject_is_refused_in_advance(before: str, after: str, cause: str):
     with pytest.raises(ConfigError, match=cause):
@@ -164,24 +184,61 @@ def test_a_successor_takes_no_order_before_it_is_funded(is_halted: bool):
     assert (venue.settings().engine.instruments[-1].phase == TradingPhase.HALT) == is_halted
 
 
-def test_a_start_reports_an_outdated_cap_kept_rates_and_an_unfunded_market():
-    venue = ListedEngine()
-    with capture_logs() as logs:
-        venue.load(NO_USER_RATES.replace("0.5%", "1%") + "[instrument.ETH]\ntick-size = 1\nlot-size = 1", is_start=True)
-    assert (logs[0]["instrument"], logs[1]["table"], logs[2]["users"]) == ("BTC/USD", "[instrument.ETH]", "alice")
-    assert venue.basis_points == [10, 20, 50]
+def test_a_start_leaves_a_cap_pending_and_keeps_the_rates_that_its_file_does_not_mention():
+    venue, text = ListedEngine(), NO_USER_RATES.replace("0.5%", "1%") + "[instrument.ETH]\ntick-size = 1\nlot-size = 1"
+    assert venue.load(text, is_start=True) == venue.load(text) == ["pending"]
+    assert (venue.differing(text), venue.basis_points) == (["fees/alice", "instrument/BTC/USD"], [10, 20, 50])
+    assert (venue.load(UNFUNDED, is_start=True), venue.basis_points) == ([], [10, 20, 50])
 
 
 def test_a_hosts_edit_of_one_key_keeps_the_clusters_values_of_the_others():
-    def merged(text: str, before: str = EXAMPLE) -> Listing:
-        table, planner = venue.settings().engine.instrument_table(), FundsPlanner(venue.engine.funds(), pytest.fail)
-        return merge_edits(read(text), digests_of(read(before)), table, planner)
-
     def edit(text: str) -> str:
         return text.replace("0.1%", "0.05%").replace("-1bp", "-2bp").replace("0.00000001", "0.001")
 
-    venue = ListedEngine(newer := EXAMPLE.replace("0.2%", "0.3%").replace("5bp", "7bp").replace("0.01", "0.5"))
-    assert merged(edit(EXAMPLE)) == read(edit(newer))
-    assert merged(NO_CAP.replace("0.1%", "1%"), NO_CAP).instruments[0].funding.fee_cap is None
-    with pytest.raises(ConfigError, match=r"BTC/USD.*cluster's.*0.3%.*0.25%"):
-        merged(EXAMPLE.replace("0.5%", "0.25%"))
+    stale = (venue := ListedEngine()).baseline
+    venue.load(newer := EXAMPLE.replace("0.2%", "0.3%").replace("5bp", "7bp").replace("0.01", "0.5"))
+    venue.baseline = stale
+    with pytest.raises(ConfigError, match=r"BTC/USD.*0.3%.*0.25%"):
+        venue.plan(EXAMPLE.replace("0.5%", "0.25%"))
+    assert venue.load(edit(EXAMPLE)) == venue.differing(edit(newer)) == []
+
+
+def test_a_late_edit_does_not_repeat_what_a_command_has_reverted():
+    stale, edited = (venue := ListedEngine()).baseline, EXAMPLE.replace("0.2%", "0.3%")
+    venue.load(edited)
+    venue.apply(SetFees("0.001", "0.002", 1))
+    venue.baseline = stale
+    assert (venue.load(edited), venue.basis_points) == (["conflict"], [10, 20, 50])
+    assert (venue.load(edited, is_start=True), venue.basis_points) == ([], [10, 30, 50])
+
+
+def test_a_cap_can_be_added_after_it_has_followed_the_rates():
+    venue = ListedEngine(NO_CAP)
+    venue.load(raised := NO_CAP.replace("0.2%", "0.4%").replace("0.01", "0.5"))
+    assert (venue.basis_points, venue.differing(raised)) == ([10, 40, 40], [])
+    for cap in (50, 60):
+        assert venue.load(raised.replace("[user", f'fee-cap = "{cap}bp"\n[user')) == []
+        assert venue.basis_points == [10, 40, cap]
+
+
+@pytest.mark.parametrize("is_start", [False, True])
+def test_a_stale_table_reverts_neither_an_amendment_nor_a_delisting(is_start: bool):
+    venue = ListedEngine(UNFUNDED)
+    for command in (AmendInstrument(1, Instrument(2, "BTC/USD", Decimal(5), Decimal(1))), DelistInstrument(2)):
+        venue.apply(command)
+        assert (venue.outcome(UNFUNDED, is_start=is_start).commands, venue.differing(UNFUNDED)) == (
+            {},
+            ["instrument/BTC/USD"],
+        )
+    venue.load("")
+    assert venue.load(UNFUNDED) == venue.differing(UNFUNDED) == []
+
+
+def test_a_calendar_is_read_back_from_the_engine_as_its_file_has_it():
+    text = UNFUNDED.replace("[user", 'calendar = "day"\n[user') + (
+        '[calendar.day]\ntimezone = "Asia/Tokyo"\nhours = { "0:00" = "continuous", "23:59:30" = "closed" }\n'
+        "holidays = [2001-01-01, 2030-12-25]"
+    )
+    venue = ListedEngine(UNFUNDED)
+    for each in (text, text.replace("2030", "2031").replace("0.01", "0.5")):
+        assert venue.load(each) == venue.differing(each) == []

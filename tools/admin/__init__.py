@@ -13,6 +13,7 @@ from seriatim.tools.admin import (
     instrument,
     limits,
     reload,
+    settings,
     show,
     trade,
     user,
@@ -28,8 +29,8 @@ def command() -> None:
     with the role `administer`, unless the node runs without keys. A rejected command prints the reason and exits with
     code 1. `show` does not log on: it reads the settings from the journal.
 
-    The commands that add, rotate or remove credentials do not log on either: they edit the settings files of the
-    running processes, and `reload` them.
+    `settings`, `reload` and the commands for credentials need the venue's system account, or --cluster. On a host of a
+    cluster, no command needs that option.
 
     `session` and `account` stop one session or account; `user` stops a user in all sessions.
 
@@ -57,6 +58,7 @@ command.add_command(credentials.api_key)
 command.add_command(credentials.fix_client)
 command.add_command(fix_session.command)
 command.add_command(reload.command)
+command.add_command(settings.command)
 command.add_command(halt.command)
 command.add_command(trade.command)
 command.add_command(show.command)

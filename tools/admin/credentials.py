@@ -81,7 +81,7 @@ def add_user(
 
 @_subcommand(
     user,
-    "change desk --role observe --cluster cluster.toml",
+    "change desk --role observe",
     name_argument,
     option("--role", type=click.Choice(list(ROLES)), multiple=True, help="Replace its roles. Repeatable."),
     option("--account", multiple=True, metavar="N[-M]|none", help="Replace its accounts. Repeatable."),
@@ -90,7 +90,7 @@ def add_user(
 def change_user(
     *, name: str, role: tuple[str, ...], account: tuple[str, ...], group: tuple[str, ...], **options: Any
 ) -> None:
-    """Change the roles, accounts or groups of a cluster's user."""
+    """Change the roles, accounts or groups of a user."""
     if not (given := _table(roles=list(role), accounts=_numbers(account), self_trade_groups=_numbers(group))):
         raise click.UsageError("Give --role, --account or --self-trade-group.")
     table: dict[str, Any] = {setting: [] if values == ["none"] else values for setting, values in given.items()}

@@ -5,13 +5,13 @@ from typing import Any
 
 from seriatim.config import ClientConfig
 from seriatim.engine import AmendInstrument, Asset, BustTrade, Command, FundedInstrument, Funds, Instrument, SetFees
+from seriatim.engine.amounts import rate_text
 from seriatim.errors import CommandRejected, ConfigError
 from seriatim.schemas import RejectReason
 from seriatim.tools.admin.funds_report import amount_cell, funds_report
 from seriatim.tools.admin.instrument_names import abbreviate
 from seriatim.tools.admin.wallet_owners import WalletOwners
 from seriatim.venue.funding import asset_named, check_sizes, funding_of, optional_funds
-from seriatim.venue.values import rate_text
 
 EXPLAINED = (
     RejectReason.UNKNOWN_ASSET,

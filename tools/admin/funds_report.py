@@ -9,10 +9,9 @@ from rich.console import RenderableType
 from rich.text import Text
 
 from seriatim.engine import FundedInstrument, Funds
-from seriatim.engine.amounts import EXACT
+from seriatim.engine.amounts import EXACT, rate_text
 from seriatim.engine.funds import EXTERNAL_OWNER
 from seriatim.tools.output.tables import plain_table
-from seriatim.venue.values import rate_text
 
 Report = dict[str, list[dict[str, Any]]]
 

@@ -7,11 +7,13 @@ from typing import Any
 
 import click
 
+from seriatim._common.validation import read_toml
 from seriatim._reload.apply import Outcome, apply, venue_processes
-from seriatim._reload.change import Change
+from seriatim._reload.change import GATEWAY_TABLES, Change
 from seriatim.cluster.admin.credentials import Delivery, check_size, open_delivery
 from seriatim.errors import ConfigError
-from seriatim.tools.options.cluster_access import cluster_option, operator_key_option
+from seriatim.tools.admin.local_node import LocalNode, stores
+from seriatim.tools.options.cluster_access import cluster_option, local_cluster, operator_key_option
 from seriatim.tools.options.shared import driver_option, is_given, json_option, stacked
 
 ALREADY_IN_USE = "That secret was already in use, and stays valid. To replace it, name a new file."
@@ -34,8 +36,8 @@ change_options = stacked(
 def command(**options: Any) -> None:
     """Make the node, recorder and gateways read their users, keys and certificates again.
 
-    Unlike SIGHUP, it prints the result of each process, and exits with code 1 if one refuses its files or is not
-    reached. Without --cluster, run it as the venue's system account.
+    Unlike SIGHUP, it prints the result of each process, and exits with code 1 if one refuses its files, leaves an
+    edit unapplied or is not reached. Without --cluster, run it as the venue's system account.
 
     \b
     Examples:
@@ -49,10 +51,10 @@ def deliver(*changes: Change, cluster: str | None, key_file: Path | None, aeron_
     """Apply each change everywhere before the next, and print the outcomes. Raises ConfigError unless all succeed."""
     if cluster is not None and is_given("aeron_dir"):
         raise click.UsageError("Each member uses its own media driver; omit --aeron-dir with --cluster.")
+    if cluster is None and changes[0].action != "reload" and not _is_for_own_file(changes[0], aeron_dir):
+        cluster = local_cluster(aeron_dir)
     if cluster is None and key_file is not None:
         raise click.UsageError("--key-file needs --cluster; without it, run this as the venue's system account.")
-    if cluster is None and changes[0].action == "change":
-        raise click.UsageError("This needs --cluster. For a single node, edit its users file and reload.")
     if cluster is None:
         return _report(changes, _locally(changes, aeron_dir), f"with the media driver {aeron_dir}", as_json=as_json)
     check_size(changes[0])
@@ -72,8 +74,11 @@ def _report_commit(changes: Sequence[Change], delivery: Delivery, result: dict[s
         click.echo(
             f"No gateway has reported {changes[0].name!r}; check the name. It applies to any that has it.", err=True
         )
-    edits = [change for change in changes if change.action != "change"]
-    outcomes = (row for row in delivery.change_files(edits) if row[1].result in ("changed", "reloaded"))
+    outcomes = (
+        row
+        for row in delivery.change_files([each for each in changes if each.action != "change"])
+        if row[1].result in ("changed", "reloaded")
+    )
     lacking = delivery.standbys_lacking(result["revision"], result["standbys"])
     _print(outcomes, as_json=as_json, seq=result["revision"], standbys_lacking=lacking)
     for standby in lacking:
@@ -109,11 +114,23 @@ def _report(changes: Sequence[Change], outcomes: Iterable[Row], place: str, *, a
         click.echo(ALREADY_IN_USE, err=True)
 
 
+def _is_for_own_file(change: Change, aeron_dir: str) -> bool:
+    """True if a gateway on this machine has a file of its own for that credential, which is then valid only there."""
+    processes = venue_processes(aeron_dir)
+    if stores(processes, change.target):
+        return False
+    files = [
+        Path(each.files[each.kind]) for each in processes if each.kind == change.target and each.kind in each.files
+    ]
+    tables = (read_toml(file, dict).get(GATEWAY_TABLES[change.target][0], ()) for file in files)
+    return any(change.action == "add" or change.name in table for table in tables)
+
+
 def _locally(changes: Sequence[Change], aeron_dir: str) -> Iterator[Row]:
     processes = venue_processes(aeron_dir)
-    for process in processes:
-        if process.kind in ("node", "up") and "cluster" in process.files and changes[0].target in ("users", "key"):
-            raise ConfigError(f"all members need the same keys; add --cluster {process.files['cluster']}")
+    if stores(processes, changes[0].target):
+        yield from ((None, outcome) for outcome in LocalNode(processes, aeron_dir).commit(changes[0]))
+        changes = changes[1:]
     for change in changes:
         outcomes = apply(change, processes)
         if not outcomes and change.action != "reload":

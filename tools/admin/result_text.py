@@ -31,11 +31,12 @@ from seriatim.engine import (
     Uncrossed,
     UserAction,
 )
+from seriatim.engine.amounts import rate_text
 from seriatim.engine.funds import TENANT_PREFIX
 from seriatim.tools.admin.session_status import SessionStatus
 from seriatim.tools.admin.wallet_owners import exact_name
 from seriatim.tools.output.labels import utc
-from seriatim.venue.values import phase_name, rate_text
+from seriatim.venue.values import phase_name
 
 INSTRUMENTS_LISTED_MAX = 8
 """Maximum number of instruments listed individually; more are only counted."""

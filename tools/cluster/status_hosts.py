@@ -5,6 +5,7 @@ from datetime import UTC, datetime
 from rich.text import Text
 
 from seriatim.auth.certificates import EXPIRY_WARNING
+from seriatim.cluster.settings.reports import REMEDY, findings
 from seriatim.cluster.status import Status
 from seriatim.tools.output.tables import plain_table, print_line, print_unfolded
 
@@ -34,7 +35,16 @@ def show_hosts(status: Status) -> None:
         revision = status["settings_revision"]
         settings = f"its settings have revision {revision:,}" if revision else "holds no settings"
         print_line(f"The log has logic version {status['logic_version']}, and {settings}.")
+    _show_differences(nodes)
     _show_expiries(nodes)
+
+
+def _show_differences(nodes: list[Status]) -> None:
+    found = [(node, each) for node in nodes for each in findings(node["host"].get("settings", ()))]
+    for node, finding in found:
+        print_line(f"{'Standby' if node.get('role') == 'standby' else 'Member'} {node['id']}, {finding.detail}.")
+    if any(finding.result == "warning" for _, finding in found):
+        print_line(f"The log's settings apply. To end a difference, {REMEDY}.")
 
 
 def _follower_text(follower: Status | None) -> str:

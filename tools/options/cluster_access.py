@@ -1,14 +1,20 @@
 """The argument and the option with which a command reaches a running cluster."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Container
+from contextlib import suppress
 from functools import wraps
 from pathlib import Path
 from typing import Any
 
 import click
 
+from seriatim._reload.apply import venue_processes
+from seriatim._transport.drivers import is_driver_running
 from seriatim.cluster.access import open_cluster
-from seriatim.tools.options.shared import key_file_option, option, stacked
+from seriatim.cluster.admin.init import CLUSTER_FILE
+from seriatim.config import driver_folder
+from seriatim.errors import ConfigError
+from seriatim.tools.options.shared import is_given, key_file_option, option, stacked
 
 CLUSTER_HELP = "a cluster file, a host's directory, or one member's HOST[:PORT]"
 
@@ -21,7 +27,23 @@ def _not_empty(_: click.Context, __: click.Parameter, target: str | None) -> str
 
 operator_key_option = key_file_option("Operator's key. [default: a key beside the cluster file]")
 cluster_argument = click.argument("target", metavar="CLUSTER", callback=_not_empty)
-cluster_option = option("--cluster", metavar="CLUSTER", callback=_not_empty, help=f"The cluster: {CLUSTER_HELP}.")
+cluster_option = option(
+    "--cluster", metavar="CLUSTER", callback=_not_empty, help=f"The cluster: {CLUSTER_HELP}. [default: this host's]"
+)
+
+
+def local_cluster(aeron_dir: str, kinds: Container[str] = ("up", "node", "standby")) -> str | None:
+    """The cluster file of the venue that uses this media driver. If none does, that of one which runs in the working
+    directory, unless --aeron-dir was given.
+    """
+    with suppress(ConfigError, OSError):
+        processes = venue_processes(aeron_dir)
+        if not (processes or is_given("aeron_dir") or is_driver_running(driver_folder(aeron_dir))):
+            processes = venue_processes(aeron_dir, CLUSTER_FILE)
+        return next(
+            (each.files["cluster"] for each in processes if each.kind in kinds and "cluster" in each.files), None
+        )
+    return None
 
 
 def cluster_access(command: Callable[..., None]) -> Callable[..., None]:

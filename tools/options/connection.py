@@ -20,7 +20,7 @@ from seriatim.cluster.access import (
 from seriatim.cluster.clients import client_config
 from seriatim.cluster.config import load_cluster
 from seriatim.config import IPC, ClientConfig
-from seriatim.tools.options.cluster_access import cluster_option
+from seriatim.tools.options.cluster_access import cluster_option, local_cluster
 from seriatim.tools.options.param_types import Number
 from seriatim.tools.options.shared import (
     driver_option,
@@ -54,6 +54,8 @@ connection_options = stacked(
 @contextmanager
 def connection_config(*, cluster: str | None, key_file: Path | None, **settings: Any) -> Iterator[ClientConfig]:
     """Yield the settings for `connection_options`. For a cluster, run a media driver if there is none."""
+    if cluster is None and not (is_given("ingress") or is_given("recorder")):
+        cluster = local_cluster(settings["aeron_dir"], ["up"])
     with ExitStack() as stack:
         if cluster is None:
             config = ClientConfig(key=read_key(key_file), **settings)

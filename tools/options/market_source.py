@@ -11,6 +11,7 @@ from typing import Any
 import click
 
 from seriatim.auth.keys import read_key
+from seriatim.cluster.config import load_cluster
 from seriatim.config import IPC
 from seriatim.dataset.source import JournalRange
 from seriatim.errors import ConfigError, NoAnswer
@@ -19,8 +20,9 @@ from seriatim.marketdata.journal_books import FEED, books_of, take
 from seriatim.marketdata.replica import MarketReplica
 from seriatim.schemas import TradingPhase
 from seriatim.tools.admin.instrument_names import BySymbol, InstrumentName, resolve_instrument
+from seriatim.tools.options.cluster_access import local_cluster
 from seriatim.tools.options.param_types import ClusterFile, NonEmptyPath
-from seriatim.tools.options.shared import driver_option, key_file_option, option, stacked
+from seriatim.tools.options.shared import driver_option, is_given, key_file_option, option, stacked
 from seriatim.tools.output import progress
 
 WAIT_S = 0.25
@@ -75,6 +77,8 @@ def market_view(
     """
     check_one_source(journal, channel, cluster)
     if journal is None:
+        if cluster is None and not is_given("channel") and (own := local_cluster(aeron_dir, ["up"])):
+            cluster = Path(own) if any(each.market_channel for each in load_cluster(Path(own)).members) else None
         with _receiver(channel, aeron_dir, cluster) as receiver:
             yield MarketView(receiver.books, receiver.poll, lambda seconds: select.select([receiver], [], [], seconds))
         return

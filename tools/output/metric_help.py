@@ -88,6 +88,7 @@ HELP = {
         "reloads": "Reloads of the settings that were applied.",
         "reloads refused": "Reloads of the settings that were refused.",
         "last reload refused": "1 if the process refused its latest reload, otherwise 0.",
+        "differences": "Entries of a settings file that differ from the log, by state.",
         "certificate expiry ns": "Earliest expiry among the loaded certificates of a file, as Unix time.",
     },
     "retention": {

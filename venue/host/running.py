@@ -1,20 +1,27 @@
 """The processes of one host. They start whether or not the cluster has a leader."""
 
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass
+from pathlib import Path
 
+from seriatim.cluster.access import ClusterAccess
 from seriatim.cluster.clients import venue_config
-from seriatim.cluster.config import MemberConfig
-from seriatim.cluster.hosts.directory import Host
+from seriatim.cluster.config import MemberConfig, load_cluster
+from seriatim.cluster.hosts.directory import NEW_VENUE_NOTE, Host
+from seriatim.cluster.peer_addresses import PeerAddresses
+from seriatim.cluster.settings.held import GATEWAY_KINDS
 from seriatim.config import ClientConfig
-from seriatim.errors import NoAnswer
+from seriatim.errors import ConfigError
 from seriatim.gateways.http.settings import read_config as read_http_config
 from seriatim.venue.components import STOP_TIMEOUT_S, Component
-from seriatim.venue.host.listing import HostListing
-from seriatim.venue.listing import Listing
+from seriatim.venue.file import VenueFile
+from seriatim.venue.listing import FIRST_INSTRUMENT
 from seriatim.venue.running import RunningVenue
+from seriatim.venue.settings.declared import Declared
+from seriatim.venue.settings.sync import FileSync
+from seriatim.venue.settings.venue_log import ClusterLog
 from seriatim.venue.supervisor.venue import Stage
 
 TIMEOUT_S = 10.0
@@ -25,15 +32,16 @@ class RunningHost(RunningVenue):
     """A venue of which this machine runs one member or standby."""
 
     host: Host
-    _listing: HostListing | None = None
-    _lister: threading.Thread = field(default_factory=threading.Thread)
+    _is_applied: bool = False
+    _has_edits: bool = True
+    """False if the start need not wait for the cluster to take its file."""
     _credentials: tuple[bytes, bytes] | None = None
 
     @property
     def is_up(self) -> bool:
         """True once the venue file is applied, and all processes but sinks and services are serving."""
         processes = (each.supervised for each in self.components if each not in self._consumers.values())
-        return not self._lister.is_alive() and all(process.is_ready for process in processes)
+        return (self._is_applied or not self._has_edits) and all(process.is_ready for process in processes)
 
     def start(self, stopped: threading.Event, on_spawn: Callable[[str], None]) -> None:
         """Start all processes, and wait only for the member or standby. Raises NodeFailed if that cannot start."""
@@ -45,10 +53,8 @@ class RunningHost(RunningVenue):
         self.supervised.spawn(Stage.FOLLOWERS, on_spawn=on_spawn)
         self.supervised.spawn(Stage.GATEWAYS, on_spawn=on_spawn)
         self.update_consumers()
-        if isinstance(self.host.node, MemberConfig):
-            self._listing = HostListing(self.host.cluster, self.host.node, self._operator)
-            self._lister = threading.Thread(target=self._listing.start, args=(self.venue, stopped), daemon=True)
-            self._lister.start()
+        self._has_edits = self.sync.has_edits or bool(self.sync.store.load(NEW_VENUE_NOTE))
+        self.watch.start()
 
     def poll(self) -> None:
         """Also restart sinks and services, which cannot reload, when the operator's key or the authority changes."""
@@ -69,18 +75,38 @@ class RunningHost(RunningVenue):
         component.forward_log()
         super()._spawn_consumer(component)
 
-    def stop(self) -> None:
-        """Stop all components. A leader hands over."""
-        if self._lister.is_alive():
-            self._lister.join(TIMEOUT_S)
-        super().stop()
+    def _members(self) -> Sequence[tuple[Path, str]]:
+        return [(self.host.node.journal, self.supervised.aeron_dir)]
 
-    def _prepare(self, listing: Listing, stopped: threading.Event) -> Callable[[], None]:  # noqa: ARG002
-        if self._listing is None or (listing == self.venue.listing and not self._listing.has_deferred_fees):
-            return lambda: None
-        if self._lister.is_alive():
-            raise NoAnswer("the earlier instruments and calendars still wait for a leader; try again later")
-        return self._listing.prepare(listing, is_reload=True)
+    def _open_sync(self, file: Declared) -> FileSync:
+        def access() -> ClusterAccess:
+            return ClusterAccess(PeerAddresses(load_cluster(self.host.file), node.id).cluster)
+
+        node = self.host.node
+        venue_log = ClusterLog(self._operator, lambda: node.journal, access, node.id)
+        return FileSync(venue_log, self._stores[0], self.host.name, file)
+
+    def _declared(self, venue: VenueFile) -> Declared:
+        file = super()._declared(venue)
+        return file if isinstance(self.host.node, MemberConfig) else file.only(GATEWAY_KINDS)
+
+    def _catch_up(self) -> None:
+        """Apply what was edited while the host was down. It is called again until a leader has taken that."""
+        if self._is_applied:
+            return super()._catch_up()
+        if self.sync.store.load(NEW_VENUE_NOTE):
+            if not self.venue.exists and self.sync.log.listing().listed.next_id == FIRST_INSTRUMENT.id:
+                self.list_first_instrument()
+            self.sync.store.save(NEW_VENUE_NOTE, False)
+        with self.sync.lock:
+            try:
+                self.sync.apply_access(self.sync.accepted, is_start=True)
+                self.sync.apply_listing()
+            except ConfigError:
+                self._has_edits = False  # trading does not wait for what the cluster refuses
+                raise
+        self._is_applied = True
+        return None
 
     def _operator(self) -> ClientConfig:
         aeron_dir = self.supervised.aeron_dir

@@ -1,10 +1,12 @@
 """Runs the HTTP or the gRPC gateway with a `Reloader`."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import TypeVar
 
 from seriatim._transport.control import Commands
+from seriatim.cluster.settings.differences import Difference, check_applied
+from seriatim.cluster.settings.planner import Value
 from seriatim.gateways.grpc.settings import GrpcConfig
 from seriatim.gateways.http.settings import HttpConfig
 from seriatim.gateways.settings import certificate_files, cluster_file_of
@@ -25,6 +27,8 @@ def serve_reloading(
     file: Path | None,
     parent_exited: Callable[[], bool],
     commands: Commands | None = None,
+    entries: Callable[[], Mapping[str, Value]] = dict,
+    differences: Callable[[], Sequence[Difference]] | None = None,
 ) -> None:
     """Run the gateway's `serve` until a stop signal. Reloads and `commands` wait until it has started."""
     appliers: list[Callable[[C], None]] = []
@@ -33,6 +37,7 @@ def serve_reloading(
         nonlocal config
         appliers[0](new := reread_config())
         config = new
+        check_applied(differences() if differences else ())
 
     def has_ended() -> bool:
         if appliers:
@@ -47,6 +52,8 @@ def serve_reloading(
         files=files,
         certificates=lambda: certificate_files(config.tls),
         commands=commands,
+        entries=entries,
+        differences=differences,
     )
     with stop_signals() as stopped, reloader:
         ended = StopCondition(has_ended, reloader.fileno)

@@ -11,7 +11,6 @@ from seriatim._common.text_files import read_text
 from seriatim.cluster.admin.file_edit import FolderBusy, is_writable, locked_folder, replace_file
 from seriatim.cluster.peer_service.calls import Call, Handler, is_node
 from seriatim.cluster.peer_service.protocol import Fields, PeerError
-from seriatim.cluster.settings.addresses.edits import FileEdits, Membership
 from seriatim.cluster.settings.addresses.entries import (
     Nodes,
     as_changes,
@@ -22,6 +21,8 @@ from seriatim.cluster.settings.addresses.entries import (
     with_nodes,
 )
 from seriatim.cluster.settings.addresses.text import updated
+from seriatim.cluster.settings.addresses.view import FileEdits, Membership
+from seriatim.cluster.settings.differences import reasons
 from seriatim.cluster.settings.keeper import SettingsKeeper
 from seriatim.cluster.settings.table import Changes, Settings
 from seriatim.errors import ConfigError
@@ -70,6 +71,8 @@ class AddressFile:
             self._propose(edits, changed)
             held = nodes_of(self._keeper.current)
         if edits.listed != edits.baseline and not edits.changes(held):
+            if conflicts := edits.plan(held).objections:
+                log.warning("edits of the cluster file are not applied; repeat them", error=reasons(conflicts))
             self._addresses.set_baseline(edits.listed)
         if (file := self._keeper.cluster.file) and (text, edits, held) != self._written:
             with suppress(FolderBusy):

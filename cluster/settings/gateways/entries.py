@@ -1,13 +1,17 @@
-"""The entries `api-key/NAME` and `fix-client/NAME`, and the commands that change them."""
+"""The entries for API keys and FIX clients.
 
-from collections.abc import Collection
+api-key/NAME, fix-client/NAME   an `Entry`. With a `table` it is shared: every gateway serves it
+reach/KIND/NAME                 for one that is not shared: its value in each file that lists it, by place
+"""
+
+from collections.abc import Collection, Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 
 from seriatim._common.validation import check_keys
 from seriatim._reload.change import Change, UnknownName
 from seriatim._transport.session_claim import check_session_name
-from seriatim.auth._api_keys import hash_of, read_api_key
+from seriatim.auth._api_keys import IMPLIED_SCOPES, Scope, read_api_key
 from seriatim.auth._credentials import (
     FINGERPRINT_BYTES,
     KINDS,
@@ -17,9 +21,15 @@ from seriatim.auth._credentials import (
     name_digest,
 )
 from seriatim.auth.users import check_user_name
+from seriatim.cluster.settings.differences import LOCAL
+from seriatim.cluster.settings.planner import SECRETS, Value, without_defaults
 from seriatim.cluster.settings.table import Changes, Settings
-from seriatim.cluster.settings.users.entries import OPERATOR
 from seriatim.errors import ConfigError
+
+PLACES_MAX = 8
+"""Places that are kept for one name. A gateway in a container may have a new host name at each start."""
+NOT_SHARED = "name", "comp_id", "hash", "password", "dictionary", "transport_dictionary", "tag_key"
+"""The fields of `ApiKey` and `Counterparty` that no table has: names, secrets and paths."""
 
 
 class Entry(NamedTuple):
@@ -28,13 +38,13 @@ class Entry(NamedTuple):
     fingerprints: list[str]
     """Those of its valid secrets, from commands and from the files that gateways have reported."""
     pinned_at: int = 0
-    """The revision before the last command for this name. Unless it is 0, any other fingerprint is refused, so that a
-    command also revokes the secrets that no gateway has reported.
+    """The revision before this name was last set for all gateways. Unless it is 0, any other fingerprint is refused,
+    so that a command also revokes the secrets that no gateway has reported.
     """
     secret: str = ""
-    """The hash of the API key, or the fingerprint of the password, that a command has issued."""
+    """The hash of the API key, or the fingerprint of the password, that was set for all gateways."""
     table: dict[str, Any] | None = None
-    """The settings of `add`. Without them, `secret` is valid only at the gateways whose files list the name."""
+    """Its other settings. Without them, `secret` is valid only at the gateways whose files list the name."""
 
 
 def entries_of(settings: Settings, kind: str) -> dict[str, Entry]:
@@ -42,9 +52,58 @@ def entries_of(settings: Settings, kind: str) -> dict[str, Entry]:
     return {name: Entry(**fields) for name, fields in settings.section(kind).items()}
 
 
-def first_api_key(name: str, secret: str) -> Changes:
-    """The seed for a key that may trade and administer at every gateway of a new cluster."""
-    return plan_command(Change("add", "http", name, hash_of(secret), {"scopes": ["trade", "administer"]}), Settings(1))
+def entry_of(settings: Settings, name: str) -> Entry:
+    """The entry KIND/NAME; an empty one if the name was never listed."""
+    return Entry(**settings.entries.get(name, {"fingerprints": []}))
+
+
+def credential_value(fingerprint: str, fields: Mapping[str, Any]) -> Value:
+    """The planner's value for the fields of an `ApiKey`, a `Counterparty` or a `table`. It spells out what they imply,
+    so that a change from `trade` to `read` is a withdrawal.
+    """
+    value = {name.replace("_", "-"): each for name, each in fields.items() if name not in NOT_SHARED}
+    scopes = {*map(Scope, value.get("scopes", ()))}
+    value["scopes"] = sorted(map(str, scopes | {IMPLIED_SCOPES.get(scope, scope) for scope in scopes}))
+    value["drop-copy-of"] = sorted(value.get("drop-copy-of", ()))
+    value["read-only"] = bool(value.get("read-only") or value["drop-copy-of"])
+    return without_defaults({SECRETS: [fingerprint], **value})
+
+
+def value_of(entry: Entry) -> Value | None:
+    """The planner's value of an entry."""
+    if entry.table is not None:
+        return credential_value(entry.fingerprints[0], entry.table)
+    return {SECRETS: entry.fingerprints, LOCAL: True} if entry.fingerprints else None
+
+
+def pinned(old: Entry, value: Value | None, secrets: Mapping[str, str], revision: int) -> Entry:
+    """The entry that gives a name this value at every gateway. A cleared setting stays in the table, so that it
+    overrides a file that still has it.
+    """
+    if value is None:
+        return Entry([], revision)
+    (fingerprint,) = value[SECRETS]
+    table: dict[str, Any] = {"user": ""} | {name: type(each)() for name, each in (old.table or {}).items()}
+    table |= {name.replace("-", "_"): each for name, each in value.items() if name != SECRETS}
+    if scopes := table.get("scopes"):
+        table["scopes"] = sorted({*scopes} - {IMPLIED_SCOPES.get(each) for each in scopes})
+    return Entry([fingerprint], revision, secrets.get(fingerprint, old.secret), None if LOCAL in value else table)
+
+
+def places_of(settings: Settings, name: str) -> dict[str, Value]:
+    """The places at which a credential that is not shared is valid, each with its value there."""
+    entry, places = entry_of(settings, name), settings.entries.get(f"reach/{name}", {})
+    return {at: each for at, each in places.items() if entry.secret or each[SECRETS][0] in entry.fingerprints}
+
+
+def set_place(settings: Settings, name: str, place: str, value: Value | None) -> Changes:
+    """The change that records a credential's value in one file, or its absence."""
+    entry, places = entry_of(settings, name), places_of(settings, name)
+    if value and (entry.secret or value[SECRETS][0] in entry.fingerprints):
+        places[place] = value
+    else:
+        places.pop(place, None)
+    return {f"reach/{name}": dict([*places.items()][-PLACES_MAX:]) if places and entry.table is None else None}
 
 
 def node_rules(settings: Settings) -> tuple[set[bytes], set[bytes], set[bytes]]:
@@ -65,46 +124,42 @@ def is_refused(settings: Settings, entry: Entry | None, fingerprint: str) -> boo
     return is_displaced or f"revoked/{fingerprint}" in settings.entries
 
 
-def revoke(settings: Settings, kind: str, fingerprints: Collection[str], revoker: str) -> Changes:
-    """The changes that revoke fingerprints under all names."""
-    changes: Changes = {f"revoked/{each}": settings.entries.get(f"revoked/{each}", revoker) for each in fingerprints}
-    for name, entry in entries_of(settings, kind).items():
-        kept = [each for each in entry.fingerprints if each not in fingerprints]
-        issued = (entry.secret, entry.table) if issued_fingerprint(kind, entry.secret) in kept else ("", None)
-        changes[f"{kind}/{name}"] = Entry(kept, entry.pinned_at, *issued)._asdict()
-    return settings.differing(changes)
+def revoke(settings: Settings, fingerprints: Collection[str]) -> Changes:
+    """The changes that take fingerprints from all names."""
+    changes: Changes = {}
+    for kind in KINDS.values() if fingerprints else ():
+        for name, entry in entries_of(settings, kind).items():
+            if (kept := [each for each in entry.fingerprints if each not in fingerprints]) != entry.fingerprints:
+                changes[f"{kind}/{name}"] = with_fingerprints(kind, entry, kept)._asdict()
+    return changes
 
 
-def plan_command(change: Change, settings: Settings) -> Changes:
-    """The changes for an operator's command about an API key or a FIX client. Raises ConfigError."""
+def with_fingerprints(kind: str, entry: Entry, fingerprints: Collection[str]) -> Entry:
+    """An entry with other valid fingerprints. It stays shared only if they include the shared one."""
+    issued = (entry.secret, entry.table) if issued_fingerprint(kind, entry.secret) in fingerprints else ("", None)
+    return Entry(sorted(fingerprints), entry.pinned_at, *issued)
+
+
+def commanded(change: Change, settings: Settings) -> tuple[Value | None, dict[str, str]]:
+    """The value that a command asks for, and its `secret` by fingerprint. Raises ConfigError."""
     kind, name = KINDS[change.target], change.name
     if not name or not name.isprintable():
         raise ConfigError(f"{name!r} is not a valid name: expected text without control characters")
-    entries = entries_of(settings, kind)
-    old = entries.get(name, Entry([]))
-    new = Entry([]) if change.action == "remove" else _issue(change, entries)
-    if new.table and new.table["user"] and not settings.entries[f"user/{OPERATOR}"]["keys"]:
-        raise ConfigError("a cluster without keys has no users; omit --user")
-    if old.pinned_at and old._replace(pinned_at=0) == new:
-        return {}
-    changes = revoke(settings, kind, {*old.fingerprints} - {*new.fingerprints}, "command")
-    changes |= {f"revoked/{each}": None for each in new.fingerprints}
-    return changes | {f"{kind}/{name}": new._replace(pinned_at=settings.revision)._asdict()}
-
-
-def _issue(change: Change, entries: dict[str, Entry]) -> Entry:
-    kind, name = KINDS[change.target], change.name
-    (secret, table), old = _validated(change), entries.get(name, Entry([]))
-    fingerprint = issued_fingerprint(kind, secret)
-    if other := next((each for each in entries.keys() - {name} if fingerprint in entries[each].fingerprints), None):
-        raise ConfigError(f"{other!r} has the same secret; name a new file to have another created")
+    if change.action == "remove":
+        return None, {}
+    (secret, table), old = _validated(change), value_of(entry_of(settings, f"{kind}/{name}"))
+    new = credential_value(fingerprint := issued_fingerprint(kind, secret), table)
     if change.action == "rotate":
-        if name in entries and not old.fingerprints:
+        if old is None and f"{kind}/{name}" in settings.entries:
             raise UnknownName(f"{name!r} was removed; add it again")
-        return Entry([fingerprint], 0, secret, old.table)
-    if old.fingerprints not in ([], [fingerprint]) or old.table not in (None, table):
+        new = (old or {LOCAL: True}) | {SECRETS: [fingerprint]}
+    elif old and old[SECRETS] == new[SECRETS] and all(old.get(each) == new.get(each) for each in table):
+        new = old | new
+    elif old not in (None, {SECRETS: [fingerprint], LOCAL: True}):
         raise ConfigError(f"{name!r} exists with other settings; rotate its secret, or remove it first")
-    return Entry([fingerprint], 0, secret, table)
+    if table["user"] and not settings.entries["user/"]["keys"]:
+        raise ConfigError("a venue without keys has no users; omit --user")
+    return without_defaults(new | ({LOCAL: False} if change.action == "add" else {})), {fingerprint: secret}
 
 
 def _validated(change: Change) -> tuple[str, dict[str, Any]]:

@@ -8,22 +8,22 @@ import os
 import re
 import threading
 import time
-from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor, wait
 from dataclasses import asdict, dataclass
+from functools import partial
 from typing import Any
 
 from seriatim._reload.apply import member_processes
-from seriatim._reload.change import Change
 from seriatim._reload.gateway_clients import gateway_clients
 from seriatim.auth._credentials import FINGERPRINT_BYTES, KINDS
 from seriatim.cluster.peer_service.calls import Call, Caller, Handler, is_administrator, is_member
 from seriatim.cluster.peer_service.protocol import Fields, PeerError
-from seriatim.cluster.settings.gateways.edits import FileEdit
-from seriatim.cluster.settings.gateways.entries import plan_command
+from seriatim.cluster.settings.calls import commit
+from seriatim.cluster.settings.differences import Difference, kind_of, report
+from seriatim.cluster.settings.gateways.own_file import OwnFile
 from seriatim.cluster.settings.gateways.view import POLL_S, view_of
-from seriatim.cluster.settings.keeper import SettingsKeeper
-from seriatim.cluster.settings.table import SETTINGS_LOGIC_VERSION, Changes, Settings
+from seriatim.cluster.settings.keeper import UPDATE_TIMEOUT_S, SettingsKeeper
+from seriatim.cluster.settings.table import SETTINGS_LOGIC_VERSION, Changes, Plan, Settings
 from seriatim.errors import ConfigError
 from seriatim.schemas import Roles
 
@@ -38,6 +38,7 @@ class _Poll:
     """The last poll of a gateway."""
 
     description: Fields
+    file_report: Fields
     preview: Changes | None = None
     ended_at: float | None = None
 
@@ -47,19 +48,36 @@ class _Poll:
 
 
 class GatewayService:
-    """Adds its handlers to the keeper's peer service, and extends the handler `commit change`."""
+    """Adds its handlers to the keeper's peer service."""
 
     def __init__(self, keeper: SettingsKeeper) -> None:
         self._keeper, handlers = keeper, keeper.service.handlers
         self._polls: dict[tuple[str, str], _Poll] = {}
         self._polled = threading.Condition()
-        self._commit_change: Callable[[Call], Fields] = handlers["commit change"].serve
-        handlers["commit change"] = Handler(self._commit, is_administrator)
         handlers["gateway view"] = Handler(self._serve_poll, _is_gateway)
         handlers["gateway edit"] = Handler(self._edit, _is_gateway)
         handlers["gateway clients"] = Handler(_list_clients, _may_name_owners)
         handlers["await gateways"] = Handler(self._await_own, is_member)
         keeper.service.host_reports["remote_gateways"] = lambda: [poll.description for poll in self._connected()]
+        keeper.service.file_reports.append(lambda: [poll.file_report for poll in self._connected()])
+
+    def update(self, plan: Plan, timeout_s: float = UPDATE_TIMEOUT_S, sender: str = "") -> Settings:
+        """Like `SettingsKeeper.update`, with the waits for the gateways other than `sender`."""
+        concerned = set[str]()
+
+        def previewed(settings: Settings) -> Changes:
+            changes = plan(settings)
+            kinds = {*map(kind_of, changes)}
+            for gateway in [each for each, kind in KINDS.items() if kind in kinds and each not in concerned]:
+                concerned.add(gateway)
+                if "revoked" in kinds:
+                    self._await_all(gateway, preview=changes, sender=sender)
+            return changes
+
+        settings = self._keeper.update(previewed, timeout_s)
+        for gateway in concerned:
+            self._await_all(gateway, revision=settings.revision, sender=sender)
+        return settings
 
     def _connected(self) -> list[_Poll]:
         with self._polled:
@@ -86,7 +104,11 @@ class GatewayService:
         self._current()
         description = {name: str(call.fields["gateway"][name])[:256] for name in DESCRIPTION}
         kind, revision = KINDS[description["kind"]], int(call.fields["after"])
-        poll = _Poll(description | {"user": call.caller.user, "revision": revision})
+        differences = [
+            Difference(str(name), state, str(text)) for name, state, text in call.fields.get("differences", ())
+        ]
+        file_report = report(str(call.fields.get("place")), differences)
+        poll = _Poll(description | {"user": call.caller.user, "revision": revision}, file_report)
         with self._polled:
             self._connected()
             self._polls[call.caller.user, description["id"]] = poll
@@ -99,28 +121,17 @@ class GatewayService:
     def _edit(self, call: Call) -> Fields:
         fields, settings = call.fields, self._current()
         gateway, old, new = fields["gateway"], _checked(fields["old"]), _checked(fields["new"])
-        edit = FileEdit(KINDS[gateway["kind"]], call.caller.user, old, new, fields["pins"], fields["restorable"])
-        changes = edit.plan(settings) if settings.revision else {}
-        if fields["is_trial"] or not settings.revision or not (changes or old != new):
-            return self._response(settings.changed(changes), edit.kind, new)
-        if is_revocation := _revokes(changes):
-            self._await_all(gateway["kind"], preview=changes, sender=gateway["id"])
-        settings = self._keeper.update(edit.plan, EDIT_TIMEOUT_S)
-        if is_revocation:
-            self._await_all(gateway["kind"], revision=settings.revision, sender=gateway["id"])
-        return self._response(settings, edit.kind, new)
-
-    def _commit(self, call: Call) -> Fields:
-        change = Change(**call.fields["change"])
-        if change.target not in KINDS:
-            return self._commit_change(call)
-        before = self._keeper.update(lambda _: {})
-        if _revokes(changes := before.differing(plan_command(change, before))):
-            self._await_all(change.target, preview=changes)
-        result = self._commit_change(call)
-        self._await_all(change.target, revision=result["revision"])
-        is_unknown = change.action != "add" and f"{KINDS[change.target]}/{change.name}" not in before.entries
-        return result | {"is_unknown": is_unknown}
+        more = {name: fields[name] for name in ("waiting", "tables", "place", "is_start") if name in fields}
+        file = OwnFile(KINDS[gateway["kind"]], call.caller.user, old, new, fields["pins"], fields["restorable"], **more)
+        if not settings.revision:
+            return self._response(settings, file.kind, new)
+        outcome = file.plan(settings)
+        if fields["is_trial"] or not (outcome.changes or old != new):
+            settings = settings.changed(outcome.changes)
+        else:
+            update = partial(self.update, timeout_s=EDIT_TIMEOUT_S, sender=gateway["id"])
+            outcome, settings = commit(update, file.plan, is_trial=False), self._keeper.current
+        return self._response(settings, file.kind, new) | {"objections": outcome.objections}
 
     def _await_all(self, kind: str, *, preview: Changes | None = None, revision: int = 0, sender: str = "") -> None:
         """Wait briefly until the gateways of all members, except `sender`, have applied a preview or a revision."""
@@ -159,10 +170,6 @@ def _may_name_owners(caller: Caller) -> bool:
 
 def _is_gateway(caller: Caller) -> bool:
     return caller.kind == "user" and (not caller.user or bool(caller.roles & Roles.GATEWAY))
-
-
-def _revokes(changes: Changes) -> bool:
-    return any(name.startswith("revoked/") for name in changes)
 
 
 def _checked(listed: dict[str, Any]) -> dict[str, str]:

@@ -1,11 +1,14 @@
 """The part of the settings that one gateway gets."""
 
 import hmac
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
 from seriatim.auth._credentials import credential, issued_fingerprint
-from seriatim.cluster.settings.gateways.entries import entries_of, is_refused
+from seriatim.cluster.settings.differences import Difference, compare
+from seriatim.cluster.settings.gateways.entries import credential_value, entries_of, is_refused
+from seriatim.cluster.settings.planner import SECRETS, Value, Version
 from seriatim.cluster.settings.sealing import keys_of
 from seriatim.cluster.settings.table import Settings
 
@@ -20,7 +23,7 @@ class GatewayView:
     kind: str
     revision: int = field(default=0, compare=False)
     issued: dict[str, dict[str, Any]] = field(default_factory=dict[str, dict[str, Any]])
-    """The `secret` and `table` of each name that the gateway is to serve as a command has set it."""
+    """The `secret` and `table` of each name that the gateway is to serve as the cluster has it."""
     refused: dict[str, str] = field(default_factory=dict[str, str])
     """The gateway's revoked credentials in hex, each with its name."""
     pins: dict[str, int] = field(default_factory=dict[str, int])
@@ -38,6 +41,20 @@ class GatewayView:
             for name, each in self.issued.items()
             if not self.refuses(name, issued_fingerprint(self.kind, each["secret"]))
         }
+
+    def differences(self, file: Mapping[str, Value]) -> list[Difference]:
+        """The credentials of a gateway's file that it does not serve as the file has them."""
+        refused = (
+            name for name in self.refused.values() if name in file and self.refuses(name, file[name][SECRETS][0])
+        )
+        served: dict[str, Value | None] = dict.fromkeys(refused)
+        for name in self.issued.keys() & file.keys():
+            own, issued = {it: each for it, each in file[name].items() if it != SECRETS}, self.issued[name]
+            served[name] = credential_value(
+                issued_fingerprint(self.kind, issued["secret"]), own | (issued["table"] or {})
+            )
+        names = {name: f"{self.kind}/{name}" for name in served}
+        return compare({names[it]: file[it] for it in names}, {names[it]: Version(served[it]) for it in names})
 
 
 def view_of(settings: Settings, kind: str, listed: dict[str, str]) -> GatewayView:

@@ -8,10 +8,12 @@ revoked/FINGERPRINT   what has revoked a credential: a "file" or a "command"
 
 import hashlib
 from dataclasses import replace
-from typing import Any, Literal, TypeVar
+from typing import Any, TypeVar
 
 from seriatim._reload.change import Change, UnknownName
-from seriatim.auth.users import User, _user_from_table
+from seriatim.auth._assignments import read_numbers, spans
+from seriatim.auth.users import ROLES, User, _user_from_table
+from seriatim.cluster.settings.planner import SECRETS, Value, Version, without_defaults
 from seriatim.cluster.settings.table import Changes, Settings
 from seriatim.config import NodeConfig, RecorderConfig
 from seriatim.errors import ConfigError
@@ -20,12 +22,12 @@ from seriatim.schemas import AssignedKind, Roles
 OPERATOR = ""
 KEYS_UNKNOWN = "keys unknown"
 """Marks a user that was removed before the log held settings."""
-FIELDS = {"roles": "roles", "accounts": "accounts", "self-trade-groups": "groups"}
-"""The field of an entry for each setting of a users file."""
+OWNED = {"accounts": "accounts", "self-trade-groups": "groups"}
+"""The field of an entry for each list of numbers in a users file."""
+ROLE_NAMES = {1 << bit: str(1 << bit) for bit in range(8)} | {int(role): name for name, role in ROLES.items()}
 
 C = TypeVar("C", NodeConfig, RecorderConfig)
 Entry = dict[str, Any]
-Revoker = Literal["file", "command"]
 
 
 def entries_of(config: NodeConfig | RecorderConfig) -> dict[str, Entry]:
@@ -44,36 +46,48 @@ def revocation(name: str, key: str) -> str:
     return f"revoked/{hashlib.sha256(f'user {name} {key}'.encode()).hexdigest()}"
 
 
-def replace_user(settings: Settings, name: str, entry: Entry | None, revoker: Revoker) -> Changes:
-    """The changes that set or remove a user, and revoke the keys that it loses."""
-    old_keys = settings.entries.get(f"user/{name}", {"keys": []})["keys"]
-    changes: Changes = {revocation(name, key): revoker for key in old_keys}
-    changes |= {revocation(name, key): None for key in (entry["keys"] if entry else ())}
-    return changes | {f"user/{name}": entry, f"removed/{name}": None if entry else True}
+def value_of(entry: Entry) -> Value:
+    """The planner's value of an entry, with the keys of a users file."""
+    owned = {
+        setting: [first if first == last else f"{first}-{last}" for first, last in entry.get(field, ())]
+        for setting, field in OWNED.items()
+    }
+    roles = [name for role, name in ROLE_NAMES.items() if entry.get("roles", 0) & role]
+    return without_defaults({SECRETS: entry["keys"], "roles": roles, **owned})
 
 
-def plan_command(change: Change, settings: Settings) -> Changes:
-    """The changes for an operator's command about a user or the operator's key. Raises ConfigError."""
-    name, key = change.name, change.secret.encode()
+def user_value(user: User) -> Value:
+    """The planner's value of a user."""
+    return value_of(_entry(user))
+
+
+def set_user(name: str, value: Value | None) -> Changes:
+    """The changes that set or remove a user."""
+    entry: Entry | None = value and {"keys": value[SECRETS]}
+    if value and entry and name != OPERATOR:
+        entry["roles"] = sum(role for role, role_name in ROLE_NAMES.items() if role_name in value["roles"])
+        for setting, field in OWNED.items():
+            entry[field] = list(map(list, spans(read_numbers(value.get(setting, []), setting), setting)))
+    return {f"user/{name}": entry, f"removed/{name}": None if entry else True}
+
+
+def commanded(change: Change, held: Version | None) -> Value | None:
+    """The value that a command asks for a user or the operator. Raises ConfigError."""
+    name, key, old = change.name, change.secret.encode(), held.value if held else None
     if (name == OPERATOR) != (change.target == "key"):
         raise ConfigError("a user has no name; the empty name is reserved for the operator")
-    old = settings.entries.get(f"user/{name}")
     if change.action == "add":
-        new = _entry(_user_from_table(name, change.table, key))
-        if old not in (None, new):
+        if old not in (None, new := user_value(_user_from_table(name, change.table, key))):
             raise ConfigError(f"{name!r} exists with other settings; use `seriatim admin user change` or `rotate`")
-    elif change.action == "remove" and not old and f"removed/{name}" in settings.entries:
-        return {}
-    elif change.action == "remove" and old:
-        new = None
-    elif old is None:
-        raise UnknownName(f"the cluster has no user {name!r}; check the name")
-    elif change.action == "change":
-        given = _entry(_user_from_table(name, {"roles": ["trade"]} | change.table, bytes.fromhex(old["keys"][0])))
-        new = old | {field: given[field] for setting, field in FIELDS.items() if setting in change.table}
-    else:
-        new = old | {"keys": _rotated(old["keys"], key.hex(), change)}
-    return replace_user(settings, name, new, "command")
+        return new
+    if change.action == "remove" and held:
+        return None
+    if old is None:
+        raise UnknownName(f"the venue has no user {name!r}; check the name")
+    if change.action == "change":
+        given = user_value(_user_from_table(name, {"roles": ["trade"]} | change.table, b"unused"))
+        return without_defaults(old | {it: given.get(it) for it in ("roles", *OWNED) if it in change.table})
+    return old | {SECRETS: _rotated(old[SECRETS], key.hex(), change)}
 
 
 def recorder_users(config: RecorderConfig, settings: Settings) -> RecorderConfig:

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any, Literal, NamedTuple
 
 from seriatim._common.atomic_files import SECRET, sync_folder, write_file
+from seriatim._common.validation import path_in, read_toml
 from seriatim._reload.change import Change, UnknownName, Writes
 from seriatim._transport.control import LocalProcess, local_processes
 from seriatim.config import driver_folder
@@ -58,7 +59,7 @@ def apply(change: Change, processes: Sequence[LocalProcess]) -> list[Outcome]:
     """Change each target file of these processes, and reload its readers."""
     if change.action == "reload":
         kinds = SERVERS if change.target == "servers" else GATEWAYS
-        return [_reload(process) for process in processes if process.kind in kinds]
+        return [reload_process(process) for process in processes if process.kind in kinds]
     outcomes: list[Outcome] = []
     readers: dict[str, list[LocalProcess]] = {}
     for process in processes:
@@ -70,7 +71,10 @@ def apply(change: Change, processes: Sequence[LocalProcess]) -> list[Outcome]:
     for group in readers.values():
         file = Path(group[0].files[change.target])
         try:
-            with _locked(file.resolve().parent):
+            if supervisor := next((each for each in processes if each.kind == "up" and each.reads(file)), None):
+                outcomes += _change_venue_file(change, supervisor)
+                continue
+            with locked(file.resolve().parent):
                 outcomes += _change_file(change, file, group)
         except (ConfigError, OSError) as error:
             outcomes.append(Outcome(str(file), "failed", str(error)))
@@ -79,7 +83,7 @@ def apply(change: Change, processes: Sequence[LocalProcess]) -> list[Outcome]:
 
 def write_files(file: Path, writes: Writes) -> None:
     """Write `file` and its companions, but not during another change. Raises OSError."""
-    with _locked(file.resolve().parent):
+    with locked(file.resolve().parent):
         for path, content in writes.items():
             if content != _content(path):
                 _write(path, content)
@@ -90,7 +94,7 @@ def reload_processes(
 ) -> list[Outcome]:
     """Reload the `venue_processes` of these kinds."""
     processes = venue_processes(aeron_dir, cluster_file and str(cluster_file))
-    return [_reload(process) for process in processes if process.kind in kinds]
+    return [reload_process(process) for process in processes if process.kind in kinds]
 
 
 def _change_file(change: Change, file: Path, readers: Sequence[LocalProcess]) -> list[Outcome]:
@@ -98,10 +102,8 @@ def _change_file(change: Change, file: Path, readers: Sequence[LocalProcess]) ->
     try:
         planned = change.writes(file)
     except UnknownName as error:  # a member on the same machine may have removed it
-        return [Outcome(str(file), "not found", str(error)), *map(_reload, readers)]
+        return [Outcome(str(file), "not found", str(error)), *map(reload_process, readers)]
     writes = {path: content for path, content in planned.items() if content != _content(path)}
-    if file in writes:
-        _check_not_generated(file, change.target)
     undo: Writes = {}
     try:
         for path, content in writes.items():
@@ -115,28 +117,38 @@ def _change_file(change: Change, file: Path, readers: Sequence[LocalProcess]) ->
     except (ConfigError, OSError) as error:
         for path, content in reversed(undo.items()):
             _write(path, content)
-        _reload(readers[0])  # clears its alert for the failed reload
+        reload_process(readers[0])  # clears its alert for the failed reload
         raise ConfigError(f"not changed: {error}") from None
-    return [*(Outcome(str(path), "changed") for path in writes), first, *map(_reload, readers[1:])]
+    return [*(Outcome(str(path), "changed") for path in writes), first, *map(reload_process, readers[1:])]
 
 
-def _check_not_generated(file: Path, purpose: str) -> None:
-    for process in local_processes():
-        if (generated := process.files.get(f"generated {purpose}")) and Path(generated).resolve() == file.resolve():
-            source = process.files.get("venue", "its settings")
-            raise ConfigError(f"`seriatim up` generates this file; edit {source}, and run `seriatim admin reload`")
+def _change_venue_file(change: Change, supervisor: LocalProcess) -> list[Outcome]:
+    """No command edits a venue file, but a user's key file follows its rotation. Raises ConfigError and OSError."""
+    file = Path(supervisor.files["venue"])
+    if change.target != "users" or change.action not in ("rotate", "revoke-old"):
+        raise ConfigError(f"`seriatim up` generates this file; edit {file}, and run `seriatim admin reload`")
+    match read_toml(file, dict).get("user"):
+        case {change.name: {"key-file": str(name)}}:
+            writes = change.key_writes(path_in(file.parent, "key-file", name))
+        case _:
+            return [Outcome(str(file), "not found", f"there is no entry {change.name!r}")]
+    changed = [Outcome(str(path), "changed") for path, content in writes.items() if content != _content(path)]
+    write_files(file, writes)
+    return [*changed, reload_process(supervisor)]
 
 
-def _reload(process: LocalProcess) -> Outcome:
+def reload_process(process: LocalProcess, request: str = "reload") -> Outcome:
+    """Reload one process. It responds with the edits that it has left."""
     try:
-        process.request("reload", TIMEOUT_S)
+        if left := process.request(request, TIMEOUT_S):
+            return Outcome(str(process), "failed", f"it has applied all but these: {left}")
     except (ConfigError, NoAnswer) as error:
         return Outcome(str(process), "failed", str(error))
     return Outcome(str(process), "reloaded")
 
 
 @contextmanager
-def _locked(folder: Path) -> Iterator[None]:
+def locked(folder: Path) -> Iterator[None]:
     """Serialize changes with a lock file, because the `seriatim cluster` commands lock the directory itself."""
     with (folder / ".seriatim-admin.lock").open("a") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)

@@ -8,12 +8,11 @@ from urllib.parse import quote
 
 from seriatim._common.text_files import open_text
 from seriatim._common.validation import path_in, read_toml
-from seriatim._reload.toml_edit import with_string, with_table, without_table
+from seriatim._reload.toml_edit import with_replaced, with_string, with_table, without_table
 from seriatim.auth.keys import read_key, retiring_file
 from seriatim.errors import ConfigError
 
 Action = Literal["reload", "add", "change", "rotate", "revoke-old", "remove"]
-"""Only a cluster's log can take a `change`."""
 Writes = dict[Path, bytes | None]
 """The new content of files, in the order in which they must be written. None removes a file."""
 
@@ -38,14 +37,14 @@ class Change:
     secret: str = field(default="", repr=False)
     """The new key, password, or hash of an API key."""
     table: dict[str, Any] = field(default_factory=dict[str, Any])
-    """The other settings of a new entry."""
+    """The other settings of a new entry. For a `change`, those to replace; None removes one."""
     keeps_old: bool = False
     """True if a rotated key stays valid until `revoke-old`."""
 
     def writes(self, file: Path) -> Writes:
         """Plan the change of the target's `file`. Raises ConfigError, OSError."""
         if self.target == "key":
-            return self._key_writes(file)
+            return self.key_writes(file)
         parent = GATEWAY_TABLES[self.target][:1] if self.target in GATEWAY_TABLES else ()
         entries = read_toml(file, lambda document: document.get(parent[0], {}) if parent else document)
         if not isinstance(entries, dict) or not isinstance(entries.get(self.name, {}), dict):
@@ -54,6 +53,9 @@ class Change:
             raise UnknownName(f"there is no entry {self.name!r}")
         with open_text(file) as stream:
             text = stream.read()
+        if self.action == "change":
+            table = {name: each for name, each in (entries[self.name] | self.table).items() if each is not None}
+            return {file: with_replaced(text, [*parent, self.name], table).encode()}
         if self.target == "users":
             return self._user_writes(file, text, entries.get(self.name))
         return {file: self._gateway_text(text, entries).encode()}
@@ -68,12 +70,13 @@ class Change:
             return {retiring_file(own_file): None, own_file: f"{self.secret}\n".encode(), file: edited.encode()}
         key_file = path_in(file.parent, "key-file", (entry or {}).get("key-file"))
         if self.action != "remove":
-            return self._key_writes(key_file)
+            return self.key_writes(key_file)
         edited = without_table(text, [self.name])
         own_keys = dict.fromkeys((own_file, retiring_file(own_file)) if key_file == own_file else ())
         return {file: edited.encode() if edited.strip() else b"# The venue's users.\n", **own_keys}
 
-    def _key_writes(self, file: Path) -> Writes:
+    def key_writes(self, file: Path) -> Writes:
+        """Plan a rotation of the key in `file`, or its end. Raises ConfigError, OSError."""
         retiring, content = retiring_file(file), f"{self.secret}\n".encode()
         if self.action == "revoke-old":
             return {retiring: None}

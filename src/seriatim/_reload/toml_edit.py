@@ -29,6 +29,17 @@ def with_string(text: str, path: Sequence[str], key: str, value: str) -> str:
     return _checked(text, before + body + added + after, path, _descend(tomllib.loads(text), path) | {key: value})
 
 
+def with_replaced(text: str, path: Sequence[str], table: Mapping[str, Any]) -> str:
+    """Replace a table where it stands. Its unchanged lines and its comments stay. Raises ConfigError."""
+    (before, body, after), old = _split(text, path), _descend(tomllib.loads(text), path)
+    for key in (key for key in old | dict(table) if old.get(key) != table.get(key)):
+        line = f"{key} = {_encode(table[key])}" if key in table else ""
+        assignment = rf"""(?m)^[ \t]*["']?{re.escape(key)}["']?[ \t]*=[ \t]*(\[[^\]]*\]|"[^"\n]*"|[^\s#]+)"""
+        body, count = re.subn(assignment, lambda _, line=line: line, body)
+        body += "" if count else f"{line}\n"
+    return _checked(text, before + body + after, path, table)
+
+
 def without_table(text: str, path: Sequence[str]) -> str:
     """Remove a table, which may be an inline one on its own line. The comments around it stay. Raises ConfigError."""
     for line in re.finditer(rf"(?m)^[^#=\n]*{re.escape(path[-1])}[^=\n]*=[ \t]*\{{.*\n?", text):

@@ -34,7 +34,7 @@ class LocalProcess:
     pid: int
     aeron_dir: str
     files: dict[str, str]
-    """Absolute paths of its settings files, by purpose: `key`, `users`, `cluster`, `http`, `fix` or `grpc`."""
+    """Absolute paths of its settings files, by purpose, such as `key`, `users`, `cluster` or `http`; and `journal`."""
     address: str
 
     def __str__(self) -> str:
@@ -56,7 +56,7 @@ class LocalProcess:
         except (OSError, ValueError) as error:
             raise NoAnswer(f"{self} did not respond ({error}); see its log") from None
         if "error" in response:
-            raise ConfigError(response["error"])
+            raise (NoAnswer if response.get("is_unconfirmed") else ConfigError)(response["error"])
         return response["result"]
 
 
@@ -126,7 +126,7 @@ class ControlServer:
             command, arguments = json.loads(request)
             return {"result": self._commands[command](**arguments)}
         except (SeriatimError, OSError) as error:
-            return {"error": str(error)}
+            return {"error": str(error), "is_unconfirmed": isinstance(error, NoAnswer)}
         except (KeyError, TypeError, ValueError) as error:
             return {"error": f"the request is not supported ({error!r}); use the same release as the process"}
 

@@ -26,6 +26,9 @@ class Scope(StrEnum):
     ADMINISTER = "administer"
 
 
+IMPLIED_SCOPES = {Scope.TRADE: Scope.READ, Scope.ADMINISTER: Scope.OPERATE}
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ApiKey:
     """The settings of one API key.

@@ -20,8 +20,9 @@ from seriatim.engine import (
     command_body,
     tenant_owner,
 )
+from seriatim.engine.amounts import rate_text
 from seriatim.engine.funds import funds_of, read_funds
-from seriatim.venue.values import Rate, rate_text
+from seriatim.venue.values import Rate
 from tests.engine.differential import sections_of
 from tests.engine.funds.funded_harness import MARKET
 from tests.golden.reference_replica import tenant_name

@@ -1,0 +1,24 @@
+"""The entries `revision/NAME`: the author of the last change of the entry NAME, and the revision of each field.
+
+They stand beside the entries, so that a member of release 0.4.0 can share the log. Its changes show only in the values.
+"""
+
+from seriatim.cluster.settings.planner import SECRETS, Value, Version, differing_fields
+from seriatim.cluster.settings.table import Settings
+
+
+def version_of(settings: Settings, name: str, value: Value | None) -> Version:
+    """An entry's value with its revisions."""
+    author, revisions = settings.entries.get(f"revision/{name}", ("", {}))
+    return Version(value, revisions, author)
+
+
+def revision_of(version: Version) -> int:
+    """The number of recorded changes of an entry."""
+    return max(version.revisions.values(), default=0)
+
+
+def revised(old: Version, new: Value | None, author: str) -> Version:
+    """An entry after a change. A removal changes every field."""
+    changed = [*differing_fields(old.value, new), *(old.revisions if new is None else ())] or [SECRETS]
+    return Version(new, {**old.revisions, **dict.fromkeys(changed, revision_of(old) + 1)}, author)

@@ -1,0 +1,104 @@
+"""Plans a file's assets, fees, calendars and instruments against a venue's. It is pure.
+
+The engine has their values. The entry `revision/NAME` also has the value that a file last set, so any other value is
+a command's.
+"""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+from typing import NamedTuple
+
+from seriatim.cluster.settings.differences import Difference, compare, kind_of
+from seriatim.cluster.settings.listing import LISTING_KINDS, Listed, rates_value, sizes_value
+from seriatim.cluster.settings.planner import COMMAND, Baseline, Objection, Value, Version, plan
+from seriatim.cluster.settings.revisions import revised
+from seriatim.cluster.settings.table import Changes, Settings
+from seriatim.engine import Command, FundedInstrument
+from seriatim.venue.listing import FIRST_INSTRUMENT
+from seriatim.venue.settings.listing_steps import ListingSteps
+
+SIZES, CAP = ("tick-size", "lot-size"), "fee-cap"
+FUNDING = "base", "quote", "maker-fee", "taker-fee", CAP
+
+
+class ListingOutcome(NamedTuple):
+    """The commands to send, and the revisions and the baseline to store afterwards."""
+
+    commands: dict[str, list[Command]]
+    changes: Changes
+    baseline: Baseline
+    objections: dict[str, Objection]
+    refusals: dict[str, Objection]
+
+
+@dataclass(frozen=True, slots=True)
+class HeldListing:
+    """A venue's listing, and the settings that have its revisions."""
+
+    listed: Listed
+    settings: Settings = field(default_factory=Settings)
+
+    def log(self) -> dict[str, Version]:
+        """All entries, including the removed ones."""
+        records = {it: each for it, each in self.settings.section("revision").items() if kind_of(it) in LISTING_KINDS}
+        log: dict[str, Version] = {}
+        for name in {**self.listed.values, **self.listed.retired, **records}:
+            value = self.listed.values.get(name, {} if kind_of(name) == "fees" else None)
+            author, revisions, last = records.get(name, ("", {}, value))
+            version = Version(last, revisions, author)
+            log[name] = version if value == last else revised(version, value, COMMAND)
+        return log
+
+    def differences(self, file: Mapping[str, Value]) -> list[Difference]:
+        """Compare it with a venue file."""
+        return compare(file, self._seen_by(file, None), LISTING_KINDS)
+
+    def plan(self, file: Mapping[str, Value], baseline: Baseline | None, author: str) -> ListingOutcome:
+        """Without a baseline the file overrides the log."""
+        log, held = self._seen_by(file, baseline), self.log()
+        baseline = self._with_default(baseline) if baseline else Baseline.of(log, file)
+        planned = plan(file, baseline, log, lambda writes: ListingSteps(self.listed, writes).objections)
+        commands = ListingSteps(self.listed, planned.writes).commands if planned.writes else {}
+        changes = Changes()
+        for name, value in planned.writes.items():
+            old = held.get(name, Version(None))
+            funding = next(
+                (rates_value(it) for it in commands[name] if isinstance(it, FundedInstrument)), old.value or {}
+            )
+            new = revised(old, (value or {}) | ({CAP: funding[CAP]} if CAP in funding else {}), author)
+            log[name], changes[f"revision/{name}"] = new._replace(value=value), [author, new.revisions, new.value]
+        return ListingOutcome(commands, changes, planned.baseline(log), planned.objections, planned.refusals)
+
+    def start_baseline(self, file: Mapping[str, Value]) -> Baseline:
+        """The baseline with which a venue's only file sets what it says. It leaves the fees that it does not mention,
+        and does not return to retired sizes, because an outdated table would cancel orders at each start.
+        """
+        applied = self._seen_by(file, None)
+        for name in applied.keys() & file.keys():
+            value, held = file[name], applied[name].value
+            if held and "maker-fee" not in value:
+                held = {it: each for it, each in held.items() if it not in FUNDING}
+            if (sizes := {each: value.get(each) for each in SIZES}) in self.listed.retired.get(name, ()):
+                held = held | sizes if held else value
+            applied[name] = applied[name]._replace(value=held)
+        return Baseline(applied)
+
+    def _seen_by(self, file: Mapping[str, Value], baseline: Baseline | None) -> dict[str, Version]:
+        """A cap that the file omits follows the rates, so it is neither a difference nor a conflict."""
+        log = {name: Version({}) for name, value in file.items() if not value} | self.log()
+        for name in log.keys() & file.keys():
+            held, revisions, author = log[name]
+            base = baseline.applied.get(name) if baseline else None
+            if held and CAP in held and held[CAP] != file[name].get(CAP):
+                is_new = base is not None and CAP not in (base.value or {})
+                if CAP not in file[name] or is_new:
+                    seen = {**revisions, CAP: base.revisions.get(CAP, 0) if base else 0}
+                    log[name] = Version({it: each for it, each in held.items() if it != CAP}, seen, author)
+        return log
+
+    def _with_default(self, baseline: Baseline) -> Baseline:
+        """The instrument that a venue gets for want of a file counts as that file's."""
+        name = f"instrument/{FIRST_INSTRUMENT.symbol}"
+        if baseline.is_first or self.listed.ids.get(name) != FIRST_INSTRUMENT.id:
+            return baseline
+        return replace(baseline, applied={name: Version(sizes_value(FIRST_INSTRUMENT))} | baseline.applied)

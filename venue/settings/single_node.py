@@ -1,0 +1,152 @@
+"""The settings of a single node with a venue file.
+
+They lie beside that file, not in the journal: so no journal has a secret, and a restore revives no credential.
+`seriatim up` generates its processes' files from them.
+"""
+
+import hashlib
+from collections.abc import Callable, Mapping
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+from seriatim._common.atomic_files import SECRET, write_file
+from seriatim._reload.apply import locked
+from seriatim.auth.keys import retiring_file
+from seriatim.cluster.peer_service.protocol import Fields
+from seriatim.cluster.settings.calls import CALLS, POSITIONS
+from seriatim.cluster.settings.gateways.entries import entries_of
+from seriatim.cluster.settings.held import OPERATOR_ENTRY, held_entries
+from seriatim.cluster.settings.planner import (
+    APPLY,
+    COMMAND,
+    RESTRICTIONS,
+    RIGHTS,
+    SECRETS,
+    Baseline,
+    Value,
+    Version,
+    differing_fields,
+    without_defaults,
+)
+from seriatim.cluster.settings.proposal import Proposal
+from seriatim.cluster.settings.store import SettingsStore, read_single_node
+from seriatim.cluster.settings.table import Plan, Settings
+from seriatim.config import ClientConfig
+from seriatim.errors import NoAnswer
+from seriatim.gateways.fix.cluster_clients import consistent
+from seriatim.metrics.counters import node_counts
+from seriatim.venue.settings.venue_log import VenueLog
+from seriatim.venue.settings_files import CLOSED_FIX
+
+
+class NodeLog(VenueLog):
+    """`store` is None for a node without a venue file. `own` has the entries that its processes take from elsewhere."""
+
+    def __init__(
+        self,
+        operator: Callable[[], ClientConfig],
+        journal: Path,
+        store: SettingsStore | None,
+        own: Mapping[str, Value] | None = None,
+    ) -> None:
+        super().__init__(operator, lambda: journal)
+        self.store, self.own = store, own or {}
+
+    def call(self, name: str, /, **fields: Any) -> Fields:
+        """See `VenueLog`. There is no other host to wait for."""
+        if name in CALLS:
+            return CALLS[name](self.update, **fields)
+        if not (counters := node_counts(self.operator().aeron_dir)):
+            raise NoAnswer("instruments, fees and calendars need the node; try again when it is up")
+        return {"is_granted": True} | {each: counters.get(each, 0) for each in POSITIONS}
+
+    def stored(self) -> Settings:
+        """The settings without `own`. Raises ConfigError."""
+        return read_single_node(self.store) if self.store else Settings(1)
+
+    def update(self, plan: Plan) -> Settings:
+        """See `Update`. Raises OSError."""
+        if self.store is None:
+            return (settings := self._complete(self.stored())).changed(plan(settings))
+        with locked(self.store.folder.parent):
+            settings = self._complete(stored := self.stored())
+            if changes := settings.differing(plan(settings)):
+                self.store.save("current", replace(stored.changed(changes), revision=stored.revision + 1).as_json())
+            return settings.changed(changes)
+
+    def add_passwords(self, passwords: Mapping[str, str]) -> None:
+        """Store FIX passwords by fingerprint, before a change that needs them. The revoked ones are deleted."""
+
+        def plan(settings: Settings) -> dict[str, Any]:
+            revoked = settings.section("password").keys() & settings.section("revoked")
+            return {f"password/{it}": each for it, each in {**dict.fromkeys(revoked), **passwords}.items()}
+
+        self.update(plan)
+
+    def generated(self, purpose: str, table: Mapping[str, Any]) -> Mapping[str, Any]:
+        """A generated file's table, with the stored credentials in place of the venue file's."""
+        settings = self.stored()
+        if purpose == "users":
+            return self._users(settings)
+        if purpose == "http":
+            keys = ((name, each) for name, each in entries_of(settings, "api-key").items() if each.table)
+            return {**table, "key": {name: {"hash": each.secret, **_as_toml(each.table or {})} for name, each in keys}}
+        return {**table, "client": _clients(settings, table.get("client", {}))} if purpose == "fix" else table
+
+    def _complete(self, stored: Settings) -> Settings:
+        key = self.operator().key
+        own = Proposal({OPERATOR_ENTRY: {SECRETS: [key.hex()] if key else []}, **self.own}, APPLY, is_start=True)
+        changes = own.plan(Settings(1)).changes
+        return stored.changed({name: each for name, each in changes.items() if not name.startswith("revision/")})
+
+    def _users(self, settings: Settings) -> dict[str, Any]:
+        """The keys are copies, so that a key file counts only once a reload has accepted it."""
+        assert self.store is not None
+        tables: dict[str, Any] = {}
+        for name, (value, *_) in held_entries(settings, ["user"]).items():
+            if value:
+                file = self.store.folder / f"{hashlib.sha256(str(value[SECRETS]).encode()).hexdigest()[:32]}.key"
+                for path, key in zip((file, retiring_file(file)), value[SECRETS], strict=False):
+                    if not path.exists():
+                        write_file(path, bytes.fromhex(key) + b"\n", SECRET)
+                fields = {it: each for it, each in value.items() if it != SECRETS}
+                tables[name.removeprefix("user/")] = {"key-file": f"{file.parent.name}/{file.name}", **fields}
+        used = {Path(table["key-file"]).stem for table in tables.values()}
+        for path in self.store.folder.glob("*.key*"):
+            if path.name.partition(".")[0] not in used:
+                path.unlink()
+        return tables
+
+
+def start_baseline(file: Mapping[str, Value], baseline: Baseline, settings: Settings) -> Baseline:
+    """The baseline with which a start sets what its file says, but returns no access that a command has withdrawn."""
+    applied = dict(baseline.applied)
+    for name, (held, revisions, _) in held_entries(settings).items():
+        if held and name in file and name in applied and (base := applied[name].value):
+            forced = [each for each in differing_fields(held, file[name]) if not _grants(each, file[name], held)]
+            value = without_defaults(base | {each: held.get(each) for each in forced})
+            applied[name] = Version(value, {**applied[name].revisions, **{it: revisions.get(it, 0) for it in forced}})
+    return replace(baseline, applied=applied)
+
+
+def _grants(name: str, value: Value, held: Value) -> bool:
+    if name in RIGHTS:
+        return name == SECRETS or not {*value.get(name, ())} <= {*held.get(name, ())}
+    return name in RESTRICTIONS and name in held
+
+
+def _as_toml(table: Mapping[str, Any]) -> dict[str, Any]:
+    return {name.replace("_", "-"): each for name, each in table.items() if each and name != "read_only"}
+
+
+def _clients(settings: Settings, given: Mapping[str, Any]) -> dict[str, Any]:
+    """Paths come from the file. A gateway whose last client is removed must not admit everybody."""
+    entries = entries_of(settings, "fix-client")
+    tables: dict[str, Any] = {name: {"disabled": True} for name in given}
+    for name, fields in consistent({name: each.table for name, each in entries.items() if each.table}).items():
+        paths = {it: each for it, each in given.get(name, {}).items() if it.endswith("dictionary")}
+        password, copies = settings.entries[f"password/{entries[name].secret}"], fields.get("read_only")
+        tables[name] = ({"drop-copy-of": []} if copies else {}) | _as_toml(fields | {"password": password}) | paths
+    is_closed = any(each.author == COMMAND for each in held_entries(settings, ["fix-client"]).values())
+    return tables or (CLOSED_FIX["client"] if is_closed else {})

@@ -1,0 +1,131 @@
+"""Applies a venue file to the log: first the access in one atomic change, and then the listing."""
+
+import threading
+from contextlib import suppress
+from dataclasses import replace
+
+from seriatim._common.log import Log
+from seriatim.cluster.settings.differences import kind_of, reasons, title
+from seriatim.cluster.settings.held import ACCESS_KINDS
+from seriatim.cluster.settings.planner import ABSENT, Baseline, Objection, Version
+from seriatim.cluster.settings.reading import StoredBaseline
+from seriatim.cluster.settings.store import SettingsStore
+from seriatim.cluster.settings.table import Changes, Settings, SettingsNotHeld
+from seriatim.errors import ConfigError, NoAnswer, SeriatimError
+from seriatim.venue.settings.declared import Declared
+from seriatim.venue.settings.former import LISTING_NOTE, former_listing
+from seriatim.venue.settings.listing_plan import HeldListing, ListingOutcome
+from seriatim.venue.settings.listing_steps import calendar_of
+from seriatim.venue.settings.single_node import NodeLog, start_baseline
+from seriatim.venue.settings.venue_log import VenueLog
+
+log = Log("seriatim.up")
+
+
+class FileSync:
+    """The venue file of one `seriatim up`, with its baselines in `store`. Hold `lock` for a whole reading."""
+
+    def __init__(self, venue_log: VenueLog, store: SettingsStore, author: str, accepted: Declared) -> None:
+        self.log, self.store, self._author, self.accepted = venue_log, store, author, accepted
+        self.access, self._listing = StoredBaseline(store, "venue-access"), StoredBaseline(store, "venue-listing")
+        self._access_objections: dict[str, Objection] = {}
+        self._listing_objections: dict[str, Objection] = {}
+        self.is_held = True
+        """False if the log's logic version had no settings, so that each process went by its file."""
+        self.lock = threading.Lock()
+
+    @property
+    def objections(self) -> dict[str, Objection]:
+        """The edits that the last reading has left."""
+        return self._access_objections | self._listing_objections
+
+    @property
+    def has_edits(self) -> bool:
+        """True if the accepted file is not the one that was last applied."""
+        file = self.accepted
+        has_listing = bool(file.listing) and self._listing.current.has_edits(file.listing)
+        return has_listing or (bool(file.kinds) and self.access.current.has_edits(file.access))
+
+    def reload(self, file: Declared) -> None:
+        """Check a whole file, and apply its access. Raises ConfigError, and then has written nothing; or NoAnswer."""
+        refusals: dict[str, Objection] = {}
+        if file.listing != self.accepted.listing:
+            with suppress(SeriatimError, OSError):  # the listing then stays pending, which blocks no revocation
+                refusals = self._plan(file, self.log.listing()).refusals
+        if refusals:
+            raise ConfigError(reasons(refusals))
+        try:
+            self.apply_access(file, is_start=False)
+        except NoAnswer:
+            if self.access.current.has_edits(file.access):  # sinks and certificates need no leader
+                raise
+        self.accepted = file
+
+    def apply_access(self, file: Declared, *, is_start: bool) -> None:
+        """Commit the users, API keys, FIX clients and options. Raises the errors of `Propose`."""
+        if not file.kinds:
+            return
+        self.access.set(self.access.current.only(lambda name: kind_of(name) in file.kinds))
+        proposal = self.access.proposal(file.access, self._author, file.secrets, is_start=is_start)
+        if isinstance(node := self.log, NodeLog):
+            node.add_passwords(file.passwords)
+            if is_start:
+                settings = node.update(lambda _: _other_kinds(node.stored(), file))
+                baseline = start_baseline(file.access, self.access.current, settings)
+                proposal = replace(proposal, baseline=baseline, restorable=baseline.dropped)
+        try:
+            self._access_objections, self.is_held = self.access.commit(proposal, self.log.propose), True
+        except SettingsNotHeld:
+            self.access.set(Baseline({name: Version(value) for name, value in file.access.items()}, is_first=True))
+            self.is_held = False
+
+    def apply_listing(self) -> None:
+        """Send the accepted file's edits of the listing. After an error they are pending."""
+        file, applied = self.accepted, self._listing.current.applied
+        if not (file.listing or ("instrument" in file.kinds and self._listing.current.names)):
+            self._listing_objections = {}
+            if not isinstance(self.log, NodeLog):  # so that the tables of a later file are edits
+                self._listing.set(replace(self._listing.current, is_first=False))
+            return
+        try:
+            self._finish(self.log.change_listing(lambda held: self._plan(file, held)))
+        except (SeriatimError, OSError) as error:
+            edited = (name for name, value in file.listing.items() if (applied.get(name, ABSENT).value or {}) != value)
+            self._listing_objections = dict.fromkeys(edited, Objection("pending", str(error)))
+            raise
+
+    def set_listing(self) -> None:
+        """Set what the file says, as a venue does that has no other host. Only a cap may wait. Raises ConfigError."""
+        file = self.accepted.listing
+
+        def plan(held: HeldListing) -> ListingOutcome:
+            outcome, values = held.plan(file, held.start_baseline(file), self._author), held.listed.values
+            left = outcome.objections.items()
+            if faults := {it: why for it, why in left if why.state != "pending" or "base" not in values.get(it, {})}:
+                raise ConfigError(reasons(faults))
+            # The rules of a time zone may have changed.
+            calendars = {it: [*calendar_of(it, each).commands()] for it, each in file.items() if "timezone" in each}
+            return outcome._replace(commands=calendars | outcome.commands)
+
+        if self.accepted.kinds:
+            self._finish(self.log.change_listing(plan))
+
+    def _plan(self, file: Declared, held: HeldListing) -> ListingOutcome:
+        if (digests := self.store.load(LISTING_NOTE)) is not None:
+            self._listing.set(former_listing(digests, file.listing, held))
+            self.store.delete(LISTING_NOTE)
+        return held.plan(file.listing, self._listing.current, self._author)
+
+    def _finish(self, outcome: ListingOutcome) -> None:
+        self._listing.set(outcome.baseline)
+        self._listing_objections, file = outcome.objections, self.accepted.listing
+        if any(kind_of(name) == "asset" for name in file):
+            for name in (it for it in outcome.commands if kind_of(it) == "instrument" and "base" not in file[it]):
+                log.warning("an instrument has no base and quote, and so no funds check", entry=title(name))
+
+
+def _other_kinds(settings: Settings, file: Declared) -> Changes:
+    """The removal of a single node's entries that have moved from the venue file into a file of their own."""
+    moved = [f"{kind}/" for kind in ACCESS_KINDS if kind not in file.kinds]
+    prefixes = *moved, *(f"revision/{each}" for each in moved), *(["removed/"] if "user/" in moved else [])
+    return dict.fromkeys(name for name in settings.entries if name.startswith(prefixes))
