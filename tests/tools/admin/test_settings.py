@@ -1,0 +1,199 @@
+"""`seriatim admin settings` and the commands for credentials, on a single node and on a host."""
+
+import json
+import shutil
+from collections.abc import Iterator
+from pathlib import Path
+from unittest.mock import patch
+
+import pytest
+
+from seriatim import Client, ClientConfig
+from seriatim.errors import Disconnected, FixLogonRefused, LogonRefused
+from seriatim.gateways.fix.client import FixClient
+from seriatim.gateways.http.keys import hash_of
+from seriatim.metrics.counters import counts
+from tests.cluster.hosts import Host, Hosts, request
+from tests.command_line import output_of, run_main, run_process
+from tests.waiting import TIMEOUT_S, wait_for
+
+pytestmark = pytest.mark.system
+
+OAK = "[instrument.OAK]\ntick-size = 0.01\nlot-size = 1\n"
+NAMES = "ann", "bob", "bot", "new", "FIRM", "other"
+
+
+def secret(name: str) -> str:
+    return f"the-long-secret-of-{name}"
+
+
+def user(name: str, *roles: str) -> str:
+    return f'[user.{name}]\nkey-file = "../{name}.key"\nroles = {json.dumps(["trade", *roles])}\n'
+
+
+def key(name: str, scope: str = "trade") -> str:
+    return f'[http.key.{name}]\nhash = "{hash_of(secret(name))}"\nscopes = ["{scope}"]\n'
+
+
+def client(name: str) -> str:
+    return f'[fix.client.{name}]\npassword = "{secret(name)}"\n'
+
+
+class Operator:
+    """Works on one machine, and never names its cluster."""
+
+    def __init__(self, host: Host) -> None:
+        self.host, self.file = host, host.folder / "venue.toml"
+        host.folder.mkdir(exist_ok=True)
+
+    def run(self, line: str, code: int = 0) -> str:
+        with patch.dict("os.environ", AERON_DIR=self.host.aeron_dir):
+            result = run_main(*line.split())
+        text = " ".join((result.stdout + result.stderr).split())
+        assert result.returncode == code or line.startswith("doctor"), text
+        forms = (form for it in map(secret, NAMES) for form in (it, it.encode().hex(), hash_of(it)))
+        assert not any(form in text for form in forms)
+        return text
+
+    def start(self, text: str) -> None:
+        self.file.write_text(text)
+        self.host.start()
+
+    def reload(self, text: str, code: int = 0) -> str:
+        self.file.write_text(text)
+        return self.run("admin reload", code)
+
+    def shown(self) -> dict[str, dict]:
+        return {row["name"]: row for row in json.loads(self.run("admin settings show --json"))["entries"]}
+
+    def metric(self) -> dict[str, int]:
+        found = (each for each in counts(self.host.aeron_dir) if each.name == "differences" and each.value)
+        return {each.labels["state"]: each.value for each in found}
+
+    def logs_on(self, name: str, word: str = "") -> bool:
+        settings = {"user": name, "key": secret(word or name).encode()}
+        single = ClientConfig(aeron_dir=self.host.aeron_dir, timeout_s=TIMEOUT_S, **settings)
+        try:
+            with Client(self.host.client_config(**settings) if self.host.file.exists() else single):
+                return True
+        except LogonRefused:
+            return False
+
+    def order(self, word: str) -> int:
+        body = {"instrument": "OAK", "side": "buy", "quantity": 1, "price": "5"}
+        return request(self.host.ports["http"], "/orders", secret(word), body)[0]
+
+    def admits(self, name: str) -> bool:
+        options = {"sender": name, "target": "SERIATIM", "password": secret(name), "timeout_s": TIMEOUT_S}
+        try:
+            with FixClient("127.0.0.1", self.host.ports["fix"], reset=True, **options):
+                return True
+        except (FixLogonRefused, Disconnected):
+            return False
+
+
+@pytest.fixture
+def hosts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Hosts]:
+    monkeypatch.chdir(tmp_path)
+    for name in NAMES:
+        Path(f"{name}.key").touch(0o600)
+        Path(f"{name}.key").write_text(secret(name))
+    with Hosts(tmp_path) as hosts:
+        yield hosts
+
+
+@pytest.mark.parametrize("is_host", [False, True])
+def test_a_conflict_is_reported_everywhere_until_apply_decides(hosts: Hosts, is_host: bool):
+    venue = Operator(hosts.create(start=False) if is_host else hosts.add())
+    venue.start(OAK + user("ann") + user("bob") + key("bot") + client("FIRM"))
+    assert "agree" in venue.run(f"admin settings diff {venue.file} --exit-code")
+    venue.run("admin user change ann --role observe")
+    edited = OAK + user("ann", "administer") + key("bot", "read") + client("FIRM")
+    assert "user ann: a command has changed it" in venue.reload(edited, 1)
+    assert (venue.logs_on("bob"), venue.order("bot")) == (False, 403)
+    ann = venue.shown()["ann"]
+    assert (ann["settings"], ann["revision"], ann["author"]) == ({"roles": ["observe"]}, 2, "a command")
+
+    venue.run(f"admin instrument amend OAK --tick-size 0.5 --key-file {venue.host.folder}/operator.key")
+    for line in ("doctor", *["cluster status"] * is_host):
+        report = wait_for(lambda it=line: "OAK: differs" in (text := venue.run(f"{it} {venue.host.folder}")) and text)
+        assert "user ann: conflict" in report
+    assert "0.01 in the file, and 0.5 in the log" in venue.run(f"admin settings diff {venue.file} --exit-code", 3)
+    wait_for(lambda: venue.metric() == {"conflict": 1, "differs": 1})
+
+    for applied in (["user/ann", "instrument/OAK"], []):
+        result = json.loads(venue.run(f"admin settings apply {venue.file} --json"))
+        assert result == {"applied": applied, "differences": []}
+    wait_for(lambda: venue.metric() == {})
+    venue.reload(edited.replace("0.01", "0.1").replace("administer", "publish"))
+    assert "tick-size: 0.1 " in venue.run("admin settings show")
+
+
+def test_a_refused_file_changes_nothing_and_a_new_credential_means_the_same_on_every_host(hosts: Hosts):
+    first = Operator(hosts.create(start=False))
+    first.start(text := OAK + user("ann") + "[asset.USD]\ndecimals = 2\n")
+    second, before = Operator(hosts.join()), first.shown()
+    more = key("bot") + client("FIRM") + "[node]\nlisted-users-only = true\n[fix.client.other]\n"
+    assert "asset USD" in first.reload(text.replace("= 2", "= 3").replace("ann", "bob") + more, 1)
+    assert "asset USD" in second.run(f"admin settings apply {first.file}", 1)
+    assert second.shown() == before
+
+    first.reload(text + more)
+    assert (second.order("bot"), second.admits("FIRM"), second.admits("other")) == (201, True, False)
+    shown = second.shown()
+    assert (shown["other"]["only_at"], shown["listed-users-only"]["settings"]) == (
+        "member 1",
+        {"listed-users-only": True},
+    )
+    first.reload(text + key("bot", "read") + client("FIRM") + "disabled = true")
+    assert (second.order("bot"), second.admits("FIRM")) == (403, False)
+    second.run("publish news hello")
+    assert "hello" in run_process("subscribe", "news", "--count=1", "--aeron-dir", second.host.aeron_dir).stdout
+    assert "OAK" in second.run("book")
+
+
+def test_a_single_nodes_commands_outlast_a_restart_a_restore_and_its_growth(hosts: Hosts):
+    def access() -> list[object]:
+        users = venue.logs_on("ann"), venue.logs_on("ann", "other"), venue.logs_on("bob"), venue.logs_on("new")
+        return [*users, venue.order("bot"), venue.order("new"), venue.admits("FIRM"), venue.admits("stranger")]
+
+    venue = Operator(host := hosts.add())
+    venue.start(text := OAK + user("ann", "administer") + user("bob") + key("bot") + client("FIRM"))
+    output_of("journal", "backup", host.folder / "journal", "backup")
+    for line in ("rotate ann other.key", "change ann --role trade", "remove bob", "add new new.key"):
+        venue.run(f"admin user {line}")
+    for line in ("api-key remove bot", "api-key add new new.key", "fix-client remove FIRM"):
+        venue.run(f"admin {line}")
+    assert "typo" in venue.run("admin api-key remove typo", 1)
+    venue.reload(text)
+    assert access() == (expected := [False, True, False, True, 401, 201, False, False])
+    assert Path("ann.key").read_text().strip() == secret("other")
+
+    host.stop()
+    stored = b"".join(each.read_bytes() for each in (host.folder / "journal").iterdir() if each.is_file())
+    assert not any(form in stored for form in (b"long-secret", b"long-secret".hex().encode()))
+    for name in ("journal", "journal-public", "log"):
+        shutil.rmtree(host.folder / name)
+    output_of("journal", "restore", "backup", host.folder / "journal")
+    host.start()
+    assert (access(), venue.shown()["ann"]["settings"]) == (expected, {"roles": ["trade"]})
+
+    host.stop()
+    output_of("cluster", "create", host.folder, "--host=127.0.0.1", *host.port_options())
+    host.start()
+    assert (access(), venue.shown()["ann"]["settings"]) == (expected, {"roles": ["trade"]})
+
+
+def test_a_single_node_without_a_venue_file_keeps_applied_keys_in_its_gateways_file(hosts: Hosts):
+    (venue := Operator(hosts.add())).host.start()
+    for scope, status in (("trade", 201), ("read", 403)):
+        Path("wanted.toml").write_text(OAK + OAK.replace("OAK", "ELM") + key("bot", scope))
+        venue.run("admin settings apply wanted.toml")
+        assert venue.order("bot") == status
+    assert venue.shown().keys() >= {"first", "bot", "ELM"}
+    own = venue.host.folder / "http.toml"
+    own.write_text(own.read_text().replace("key.bot", "key.new"))
+    assert "api-key new: differs" in venue.run(f"admin settings diff {own}")
+    Path("wanted.toml").write_text(user("ann").replace("../", "") + key("other"))
+    venue.run("admin settings apply wanted.toml", 1)
+    assert venue.order("other") == 401
