@@ -41,6 +41,8 @@ class Listed(NamedTuple):
     with_orders: list[int]
     halted: list[int]
     logic_version: int
+    stopped: dict[str, Value]
+    """The users that are disabled or killed."""
 
 
 def sizes_value(terms: Instrument) -> Value:
@@ -84,9 +86,10 @@ def listed_in(settings: VenueSettings) -> Listed:
             values[name], ids[name] = without_defaults(fields), number
     with_orders = sorted({each.instrument for each in settings.live_orders})
     halted = [each.terms.id for each in engine.instruments if each.under_halt is not None]
-    return Listed(
-        settings.seq, values, ids, retired, engine.instrument_table().next_id, with_orders, halted, engine.logic_version
-    )
+    statuses = (each for each in engine.users if each.disabled or each.killed)
+    stopped = {each.name: without_defaults({"disabled": each.disabled, "killed": each.killed}) for each in statuses}
+    next_id = engine.instrument_table().next_id
+    return Listed(settings.seq, values, ids, retired, next_id, with_orders, halted, engine.logic_version, stopped)
 
 
 def read_listed(journal: Path, key: bytes, seq: int) -> Listed:

@@ -97,10 +97,14 @@ def show(*, as_json: bool, **options: Any) -> None:
       seriatim admin settings show --cluster 10.0.0.1 --key-file operator.key --json
     """
     with reach(**options) as venue:
-        entries = venue.log.call("show settings")["rows"]
-        entries += rows({name: each for name, each in venue.log.listing().log().items() if each.value}, Settings())
-    for row in (row for row in entries if row["kind"] == "option"):
-        row["settings"] = {row["name"]: DEFAULTS[row["name"]]} | row["settings"]
+        entries, held = venue.log.call("show settings")["rows"], venue.log.listing("executed seq")
+    for row in entries:
+        if row["kind"] == "option":
+            row["settings"].setdefault(row["name"], DEFAULTS[row["name"]])
+        row["settings"] |= held.listed.stopped.get(
+            row["name"] if row["kind"] == "user" else row["settings"].get("user"), {}
+        )
+    entries += rows({name: each for name, each in held.log().items() if each.value}, Settings())
     if as_json:
         return click.echo(json.dumps({"entries": entries}))
     for row in entries:

@@ -128,10 +128,13 @@ class ClusterLog(VenueLog):
     ) -> None:
         super().__init__(operator, journal)
         self._access, self._nearest = access, nearest
+        self._failed_at = 0.0
 
     def call(self, name: str, /, **fields: Any) -> Fields:
         """See `VenueLog`."""
-        access, deadline, errors = self._access(), time.monotonic() + ELECTION_TIMEOUT_S, dict[int, str]()
+        access, errors, deadline = self._access(), dict[int, str](), time.monotonic()
+        if deadline - self._failed_at > ELECTION_TIMEOUT_S:  # the calls of one reload wait only once
+            deadline += ELECTION_TIMEOUT_S
         while not errors or (time.monotonic() < deadline and not self.stopping.wait(RETRY_S)):
             for member in sorted((each.id for each in access.cluster.members), key=self._nearest.__ne__):
                 try:
@@ -143,7 +146,8 @@ class ClusterLog(VenueLog):
                     continue
                 if "not_held" in result:
                     raise SettingsNotHeld(result["not_held"])
-                self._nearest = self._nearest or member
+                self._nearest, self._failed_at = self._nearest or member, 0.0
                 return result
+        self._failed_at = time.monotonic()
         causes = "; ".join(f"member {member}: {error}" for member, error in errors.items())
         raise NoAnswer(f"no member has confirmed the request ({causes}); see `seriatim cluster status`, and repeat it")

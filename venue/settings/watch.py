@@ -12,7 +12,7 @@ from seriatim.auth.keys import retiring_file
 from seriatim.cluster.settings.differences import Difference, summary, with_objections
 from seriatim.cluster.settings.held import ACCESS_KINDS, differences
 from seriatim.cluster.settings.table import Settings
-from seriatim.errors import ConfigError, SeriatimError
+from seriatim.errors import ConfigError, NoAnswer, SeriatimError
 from seriatim.venue.settings.declared import Declared
 from seriatim.venue.settings.listing_plan import HeldListing
 from seriatim.venue.settings.sync import FileSync
@@ -20,8 +20,8 @@ from seriatim.venue.settings_files import KEY_FILE
 
 log = Log("seriatim.up")
 
-INTERVAL_S = 2.0
-PAUSE_FACTOR, PAUSE_MAX_S = 20, 300.0
+INTERVAL_S, RETRY_S = 2.0, 0.25
+PAUSE_FACTOR, PAUSE_MAX_S = 10, 120.0
 """A comparison may replay the journal. The pause after it keeps constant changes from taking more of a core."""
 
 
@@ -70,23 +70,26 @@ class FileWatch:
     def _run(self) -> None:
         while not self._is_stopping:
             request = self._requested
-            self._attempt(self._catch_up, "the venue file is not applied yet")
             started = time.thread_time()
+            is_applied = self._attempt(self._catch_up, "the venue file is not applied yet")
             self._attempt(self._compare, "cannot compare the venue file with the log")
-            pause_s = min(max(INTERVAL_S, PAUSE_FACTOR * (time.thread_time() - started)), PAUSE_MAX_S)
+            spent_s = time.thread_time() - started
+            pause_s = min(max(INTERVAL_S, PAUSE_FACTOR * spent_s), PAUSE_MAX_S) if is_applied else max(RETRY_S, spent_s)
             with self._changed:
                 self._done = request
                 self._changed.notify_all()
                 self._changed.wait_for(lambda: self._requested > self._done or self._is_stopping, pause_s)
 
-    def _attempt(self, step: Callable[[], None], failure: str) -> None:
+    def _attempt(self, step: Callable[[], None], failure: str) -> bool:
+        """Return False if the venue has not responded."""
         try:
             step()
         except Exception as error:  # it is tried again, and must never stop a venue
+            reason = str(error) if isinstance(error, SeriatimError | OSError) else repr(error)
             if not self._is_stopping:
-                self._log.warning(
-                    failure, error=str(error) if isinstance(error, SeriatimError | OSError) else repr(error)
-                )
+                self._log.warning(failure, error=reason)
+            return not isinstance(error, NoAnswer)
+        return True
 
     def _compare(self) -> None:
         keys = self._file.key_files

@@ -126,7 +126,9 @@ def test_a_conflict_is_reported_everywhere_until_apply_decides(hosts: Hosts, is_
         assert result == {"applied": applied, "differences": []}
     wait_for(lambda: venue.metric() == {})
     venue.reload(edited.replace("0.01", "0.1").replace("administer", "publish"))
-    assert "tick-size: 0.1 " in venue.run("admin settings show")
+    venue.run(f"admin user disable ann --key-file {venue.host.folder}/operator.key")
+    shown = venue.run("admin settings show")
+    assert all(text in shown for text in ("tick-size: 0.1 ", "roles: trade,publish disabled: true"))
 
 
 def test_a_refused_file_changes_nothing_and_a_new_credential_means_the_same_on_every_host(hosts: Hosts):
