@@ -11,6 +11,7 @@ from seriatim._common.text_files import read_text
 from seriatim.cluster.admin.file_edit import FolderBusy, is_writable, locked_folder, replace_file
 from seriatim.cluster.peer_service.calls import Call, Handler, is_node
 from seriatim.cluster.peer_service.protocol import Fields, PeerError
+from seriatim.cluster.resolution import check_distinct_sockets
 from seriatim.cluster.settings.addresses.entries import (
     Nodes,
     as_changes,
@@ -110,7 +111,8 @@ class AddressFile:
 
     def _plan(self, edits: FileEdits, settings: Settings) -> Changes:
         changed = edits.changes(held := nodes_of(settings))
-        with_nodes(self._keeper.cluster, held | changed)
+        if changed:
+            check_distinct_sockets(with_nodes(self._keeper.cluster, held | changed), changed)
         return as_changes(changed)
 
     def _move_caller(self, call: Call) -> Fields:
