@@ -1,7 +1,6 @@
 """On every path, a client gets its fees and exact reasons, and one of the previous release only what it knows."""
 
 import json
-import os
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -14,10 +13,11 @@ from seriatim.venue.supervisor.helpers import free_port
 from tests.bus import funded_peer
 from tests.bus.funded_market import funded_market
 from tests.gateways.deployment import Deployment, deployed
+from tests.previous_release import PREVIOUS, needs_previous, previous_version
 from tests.waiting import TIMEOUT_S
 
-PREVIOUS = os.environ.get("SERIATIM_PREVIOUS_PYTHON", "")
 INSTRUMENTS = count(2)
+EXACT = "INSUFFICIENT_FUNDS", "EXECUTED", "-0.010000000000000000", "0.250000000000000000"
 
 pytestmark = [pytest.mark.system, pytest.mark.parametrize("transport", ["aeron", "grpc"])]
 
@@ -51,10 +51,10 @@ def expected(no_funds: str, executed: str, maker: str, taker: str) -> dict[str, 
 
 
 def test_a_client_gets_fees_and_exact_reasons(venue: Deployment, transport: str):
-    fees = "-0.010000000000000000", "0.250000000000000000"
-    assert received(venue, sys.executable, transport) == expected("INSUFFICIENT_FUNDS", "EXECUTED", *fees)
+    assert received(venue, sys.executable, transport) == expected(*EXACT)
 
 
-@pytest.mark.skipif(not PREVIOUS, reason="SERIATIM_PREVIOUS_PYTHON is not set")
+@needs_previous
 def test_the_previous_release_gets_only_what_it_knows(venue: Deployment, transport: str):
-    assert received(venue, PREVIOUS, transport) == expected("VALUE_ABOVE_MAXIMUM", "REQUESTED", "0", "0")
+    known = EXACT if previous_version() >= (0, 4) else ("VALUE_ABOVE_MAXIMUM", "REQUESTED", "0", "0")
+    assert received(venue, PREVIOUS, transport) == expected(*known)
