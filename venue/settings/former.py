@@ -12,7 +12,7 @@ from seriatim.cluster.settings.held import OPERATOR_ENTRY
 from seriatim.cluster.settings.planner import SECRETS, Baseline, Value, Version
 from seriatim.cluster.settings.reading import StoredBaseline
 from seriatim.cluster.settings.store import GENERATED_PREFIX, SettingsStore
-from seriatim.cluster.settings.users.files import former_users
+from seriatim.cluster.settings.users.files import former_users, with_revisions
 from seriatim.venue.settings.listing_plan import FUNDING, SIZES, HeldListing
 from seriatim.venue.settings.listing_steps import calendar_of, rate_of
 
@@ -33,20 +33,27 @@ UNKNOWN = "unknown"
 
 def migrate_access(stored: StoredBaseline, file: Mapping[str, Value], folder: Path, node: SettingsStore) -> None:
     """Take over the notes of a member and its gateways, before they start. An API key or FIX client in the baseline
-    keeps its reach.
+    keeps its reach. After a crash or a rollback, `stored` has what the notes lack.
     """
     stores = {kind: SettingsStore(folder / f"{GENERATED_PREFIX}.{name}.toml") for name, kind in KINDS.items()}
     notes = {kind: it for kind, store in stores.items() if (it := store.load("gateway")) and "waiting" not in it}
     users = former_users(node, from_venue_file=True)
-    if not (notes or (users and not stored.is_stored)):
+    if not (notes or users):
         return
-    baseline = (users or Baseline()).only(OPERATOR_ENTRY.__ne__)
-    applied = {name: Version(value) for name, value in file.items() if kind_of(name) not in ("user", *notes)}
+    read = {name: value for name, value in file.items() if kind_of(name) != "user"}
+    read |= {name: each.value for name, each in stored.current.applied.items() if each.value is not None}
+    replaced = [*notes, *(["user"] if users else [])]
+    applied = {name: Version(value) for name, value in read.items() if kind_of(name) not in replaced}
+    dropped = [f"revoked/{each}" for note in notes.values() for each in note["dropped"]]
     for kind, note in notes.items():
-        baseline.dropped.extend(f"revoked/{each}" for each in note["dropped"])
+        # A gateway also served the names that it could not report, unless a command had set them.
+        pinned = {f"{kind}/{name}" for name in note["view"]["pins"]}
+        applied |= {it: Version(value) for it, value in file.items() if kind_of(it) == kind and it not in pinned}
         for name, fingerprint in note["baseline"].items():
-            applied[f"{kind}/{name}"] = Version(file.get(f"{kind}/{name}", {}) | {SECRETS: [fingerprint]})
-    stored.set(replace(baseline, applied=applied | baseline.applied))
+            applied[f"{kind}/{name}"] = Version(read.get(f"{kind}/{name}", {}) | {SECRETS: [fingerprint]})
+    former = (users or Baseline()).only(OPERATOR_ENTRY.__ne__)
+    former = replace(former, applied=applied | former.applied, dropped=dropped + former.dropped)
+    stored.set(with_revisions(former, stored.current))
     for kind, note in notes.items() if stored.is_stored else ():
         stores[kind].save("gateway", note | {"waiting": []})
 

@@ -2,6 +2,7 @@
 
 import threading
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 from pathlib import Path
 
 from seriatim._common.log import Log
@@ -10,7 +11,7 @@ from seriatim.cluster.settings.differences import Difference, kind_of, report, s
 from seriatim.cluster.settings.held import OPERATOR_ENTRY, differences, node_values
 from seriatim.cluster.settings.keeper import SettingsKeeper
 from seriatim.cluster.settings.options import option_values, options_of, with_options
-from seriatim.cluster.settings.planner import Baseline, Objection, Value, Version
+from seriatim.cluster.settings.planner import ABSENT, Baseline, Objection, Value, Version
 from seriatim.cluster.settings.proposal import Proposal
 from seriatim.cluster.settings.reading import StoredBaseline
 from seriatim.cluster.settings.store import SettingsStore, is_generated
@@ -102,7 +103,9 @@ class UserFiles:
         stored = StoredBaseline(store := self._keeper.store, NOTE)
         read = {name: Version(value) for name, value in self._entries(self._config).items()}
         if baseline := former_users(store, from_venue_file=False):
-            baseline.applied.update({name: each for name, each in read.items() if kind_of(name) == "option"})
+            known = read | stored.current.applied
+            baseline.applied.update({name: each for name, each in known.items() if kind_of(name) == "option"})
+            baseline = with_revisions(baseline, stored.current)
         stored.set(
             (baseline or (stored.current if stored.is_stored else Baseline(read, is_first=True))).only(self._owns)
         )
@@ -132,3 +135,10 @@ def former_users(store: SettingsStore, *, from_venue_file: bool) -> Baseline | N
     applied = {f"user/{name}": Version(value_of(entry)) for name, entry in note["users"].items()}
     baseline = Baseline(applied, dropped=note["dropped"], is_first=not note["is_merged"])
     return baseline.only(lambda name: name == OPERATOR_ENTRY or note["is_generated"] == from_venue_file)
+
+
+def with_revisions(former: Baseline, stored: Baseline) -> Baseline:
+    """A baseline of release 0.4.0 with the revisions from before a rollback, so that no file conflicts with itself."""
+    removed = {name: each for name, each in stored.applied.items() if each.value is None}
+    applied = {it: stored.applied.get(it, ABSENT)._replace(value=each.value) for it, each in former.applied.items()}
+    return replace(former, applied=removed | applied, dropped=sorted({*former.dropped, *stored.dropped}))
