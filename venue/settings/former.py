@@ -65,17 +65,19 @@ def former_listing(digests: Mapping[str, str], file: Mapping[str, Value], held: 
         (kind, _, own_name), current = name.partition("/"), held.listed.values.get(name, {})
         fields: Value = {}
         if kind == "calendar" and (part := f"[calendar.{own_name}]") in digests:
-            fields = {"timezone": UNKNOWN}
+            fields = dict.fromkeys(value | current, UNKNOWN)
             if _calendar_digest(value) in (digests[part], *versions.get(part, ())):
                 fields = value
             elif current and _calendar_digest(current) == digests[part]:
                 fields = current
         for pattern, keys in PARTS.get(kind, {}).items():
+            if keys == FUNDING and "base" not in value:  # the note keeps a part that the file has lost
+                continue
             own = " ".join(_field_digest(value, key) for key in keys)
             known = own if own in versions.get(part := pattern.format(own_name), ()) else digests.get(part, "")
             for key, digest in zip(keys, known.split(), strict=False):
                 fields[key] = next(
-                    (it.get(key) for it in (value, current) if _field_digest(it, key) == digest), UNKNOWN
+                    (it.get(key) for it in (value, current, {}) if _field_digest(it, key) == digest), UNKNOWN
                 )
         if fields:
             applied[name] = Version({key: each for key, each in fields.items() if each is not None})
