@@ -58,7 +58,9 @@ def migrate_access(stored: StoredBaseline, file: Mapping[str, Value], folder: Pa
         stores[kind].save("gateway", note | {"waiting": []})
 
 
-def former_listing(digests: Mapping[str, str], file: Mapping[str, Value], held: HeldListing) -> Baseline:
+def former_listing(
+    digests: Mapping[str, str], file: Mapping[str, Value], held: HeldListing, stored: Baseline
+) -> Baseline:
     """The baseline for the content of `LISTING_NOTE`. An edit that another host has applied counts as read."""
     applied, versions = dict[str, Version](), held.settings.section("listing")
     for name, value in file.items():
@@ -81,7 +83,7 @@ def former_listing(digests: Mapping[str, str], file: Mapping[str, Value], held: 
                 )
         if fields:
             applied[name] = Version({key: each for key, each in fields.items() if each is not None})
-    return Baseline(applied)
+    return with_revisions(Baseline(applied), stored)
 
 
 def _digest(value: object) -> str:

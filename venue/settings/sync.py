@@ -112,7 +112,7 @@ class FileSync:
 
     def _plan(self, file: Declared, held: HeldListing) -> ListingOutcome:
         if (digests := self.store.load(LISTING_NOTE)) is not None:
-            self._listing.set(former_listing(digests, file.listing, held))
+            self._listing.set(former_listing(digests, file.listing, held, self._listing.current))
             self.store.delete(LISTING_NOTE)
         return held.plan(file.listing, self._listing.current, self._author)
 
