@@ -233,8 +233,17 @@ class CredentialFollower(Closeable):
 
     def _poll(self, source: Source) -> None:
         listed, revision = self._listed, self.view.revision
-        file = {"place": self._place, "differences": self.differences()[:REPORTED_MAX]}
-        response = source.call("gateway view", gateway=self._description, listed=listed, after=revision, **file)
+        response = source.call(
+            "gateway view",
+            gateway=self._description,
+            listed=listed,
+            after=revision,
+            has_view=bool(revision) and self.view is self._notes.view and listed == self._notes.baseline,
+            place=self._place,
+            differences=self.differences()[:REPORTED_MAX],
+        )
+        if not response:  # the view is unchanged
+            return
         with self._lock:
             is_reported = listed == self._listed == self._notes.baseline and (
                 revision or not response["view"]["revision"]

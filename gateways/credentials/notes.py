@@ -1,7 +1,6 @@
 """The state that a cluster's gateway keeps across restarts."""
 
 import os
-from dataclasses import asdict
 from pathlib import Path
 
 from seriatim._common.log import Log
@@ -35,7 +34,12 @@ class Notes:
 
     def save(self) -> None:
         """Write the notes if they have changed, unless the cluster has never held any settings."""
-        notes = {"baseline": self.baseline, "dropped": self.dropped, "waiting": self.waiting, "view": asdict(self.view)}
+        notes = {
+            "baseline": self.baseline,
+            "dropped": self.dropped,
+            "waiting": self.waiting,
+            "view": self.view.as_json(),
+        }
         if self._store is None or notes == self._stored or not (self._stored or self.view.revision):
             return
         self._stored = notes

@@ -9,7 +9,7 @@ import re
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor, wait
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
@@ -98,7 +98,7 @@ class GatewayService:
     def _response(self, settings: Settings, kind: str, listed: dict[str, str]) -> Fields:
         leads = bool(self._keeper.service.status.get("serving"))
         peers = [(member.id, member.peer) for member in self._keeper.cluster.members]
-        return {"view": asdict(view_of(settings, kind, listed)), "leads": leads, "peers": peers}
+        return {"view": view_of(settings, kind, listed).as_json(), "leads": leads, "peers": peers}
 
     def _serve_poll(self, call: Call) -> Fields:
         self._current()
@@ -115,7 +115,9 @@ class GatewayService:
             self._polled.notify_all()
         self._keeper.await_change(revision, POLL_S, lambda: poll.preview is not None)
         poll.ended_at, preview = time.monotonic(), poll.preview or {}
-        response = self._response(self._current().changed(preview), kind, _checked(call.fields["listed"]))
+        if (settings := self._current()).revision == revision and call.fields.get("has_view") and not preview:
+            return {}
+        response = self._response(settings.changed(preview), kind, _checked(call.fields["listed"]))
         return response | {"is_preview": bool(preview)}
 
     def _edit(self, call: Call) -> Fields:

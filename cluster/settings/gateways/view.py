@@ -30,6 +30,10 @@ class GatewayView:
     tag_key: str = ""
     """The key of the digests that the gateway stores in the log."""
 
+    def as_json(self) -> dict[str, Any]:
+        """The arguments of the constructor."""
+        return {name: getattr(self, name) for name in self.__slots__}
+
     def refuses(self, name: str, fingerprint: str) -> bool:
         """True if this credential is revoked."""
         return credential(self.kind, name, fingerprint).hex() in self.refused
