@@ -41,6 +41,10 @@ class Version(NamedTuple):
     """The revision at which each field last changed. It shows a change that has restored an earlier value."""
     author: str = ""
 
+    def state_of(self, name: str) -> tuple[Any, int]:
+        """A field's value and revision."""
+        return (self.value or {}).get(name), self.revisions.get(name, 0)
+
 
 class Objection(NamedTuple):
     """The reason why an edit is not applied. A `pending` one is valid, but not possible now."""
@@ -65,6 +69,8 @@ class Baseline:
     """The edited entries of which only the withdrawals were applied."""
     unconfirmed: dict[str, list[Value]] = field(default_factory=dict[str, list[Value]])
     """The values that were sent without a response. The log may have them, so a later edit must withdraw them too."""
+    expected: dict[str, list[Version]] = field(default_factory=dict[str, list[Version]])
+    """The entries of `applied` as each reading without a response would have left them."""
     dropped: list[str] = field(default_factory=list[str])
     """The secrets that the file has had and lost, by the names of their revocations."""
     is_first: bool = False
@@ -78,7 +84,9 @@ class Baseline:
     @classmethod
     def from_json(cls, fields: Mapping[str, Any]) -> Self:
         """The inverse of `as_json`."""
-        return replace(cls(**fields), applied={name: Version(*each) for name, each in fields["applied"].items()})
+        applied = {name: Version(*each) for name, each in fields["applied"].items()}
+        expected = {name: [Version(*it) for it in each] for name, each in fields.get("expected", {}).items()}
+        return cls(**{**fields, "applied": applied, "expected": expected})
 
     def as_json(self) -> dict[str, Any]:
         """The fields, for a note or a call."""
@@ -96,13 +104,36 @@ class Baseline:
 
     def only(self, keeps: Callable[[str], bool]) -> Self:
         """This baseline without the other entries, which then do not count as deleted."""
-        tables = {part: getattr(self, part).items() for part in ("applied", "waiting", "unconfirmed")}
+        tables = {part: getattr(self, part).items() for part in ("applied", "waiting", "unconfirmed", "expected")}
         return replace(self, **{part: {it: each for it, each in rows if keeps(it)} for part, rows in tables.items()})
 
     def has_edits(self, file: Mapping[str, Value]) -> bool:
         """True if the file differs from its last reading."""
         deleted = (each for name in self.names if name not in file for each in self.listed(name) if SECRETS in each)
-        return self.is_first or any(deleted) or any(self.listed(name) != [value] for name, value in file.items())
+        edited = (self.listed(name) != [value] for name, value in file.items())
+        return self.is_first or bool(self.unconfirmed or self.expected) or any(deleted) or any(edited)
+
+    def expecting(self, result: Self) -> Self:
+        """The baseline to store before a change is sent, given the one that is to follow its response."""
+        expected = dict(self.expected)
+        for name, version in result.applied.items():
+            if version not in (self.applied.get(name), *expected.get(name, ())):
+                expected[name] = [*expected.get(name, ()), version]
+        return replace(self, expected=expected, dropped=sorted({*self.dropped, *result.dropped}))
+
+    def confirmed(self, log: Log) -> Self:
+        """This baseline with the expected changes that the log has, so that a file does not conflict with itself."""
+        applied = dict(self.applied)
+        for name in self.expected.keys() & log.keys():
+            for version in self.expected[name]:
+                base, held = applied.get(name, ABSENT), log[name]
+                if base.value is not None and version.value is not None:
+                    same = [it for it in version.revisions if version.state_of(it) == held.state_of(it)]
+                    value = _with(base.value, {it: version.value.get(it) for it in same})
+                    applied[name] = Version(value, {**base.revisions, **{it: version.revisions[it] for it in same}})
+                elif version[:2] == held[:2]:
+                    applied[name] = version
+        return replace(self, applied=applied)
 
 
 @dataclass(frozen=True, slots=True, repr=False)
@@ -133,6 +164,7 @@ class Plan:
 
 def plan(file: Mapping[str, Value], baseline: Baseline, log: Log, check: Check = lambda _: {}) -> Plan:
     """Plan the edits of a file. An entry that `check` blames is reduced to its withdrawals."""
+    baseline = baseline.confirmed(log) if baseline.expected else baseline
     merges = {
         name: _Merge(file.get(name), baseline.applied.get(name), log.get(name), baseline.listed(name))
         for name in (*file, *(name for name in baseline.names if name not in file))
@@ -199,11 +231,7 @@ class _Merge(NamedTuple):
 
     def _is_unchanged(self, name: str) -> bool:
         """True if the log has a field as the file last applied it."""
-        base, held = (
-            ((each.value or {}).get(name), each.revisions.get(name, 0))
-            for each in (self.base or ABSENT, self.held or ABSENT)
-        )
-        return base == held
+        return (self.base or ABSENT).state_of(name) == (self.held or ABSENT).state_of(name)
 
     def _withdrawal(self, new: Value, held: Value, clean: Collection[str], *, rotates: bool) -> Value | None:
         """The log's value without the access that the edit takes away; None if no right is left."""

@@ -46,12 +46,12 @@ class StoredBaseline:
 
     def commit(self, proposal: Proposal, propose: Propose) -> dict[str, Objection]:
         """Apply a file, and return the edits that were left. Raises the errors of `propose`."""
-        propose(proposal, True)
+        trial = propose(proposal, True)
         before, unconfirmed = self.current, dict(self.current.unconfirmed)
         for name, value in proposal.entries.items():
             if value not in before.listed(name):
                 unconfirmed[name] = [*unconfirmed.get(name, ()), value]
-        self.set(replace(before, unconfirmed=unconfirmed))
+        self.set(replace(before.expecting(trial.baseline), unconfirmed=unconfirmed))
         try:
             outcome = propose(proposal, False)
         except ConfigError:

@@ -88,7 +88,7 @@ class FileSync:
                 self._listing.set(replace(self._listing.current, is_first=False))
             return
         try:
-            self._finish(self.log.change_listing(lambda held: self._plan(file, held)))
+            self._finish(self.log.change_listing(self._plan_to_send))
         except (SeriatimError, OSError) as error:
             edited = (name for name, value in file.listing.items() if (applied.get(name, ABSENT).value or {}) != value)
             self._listing_objections = dict.fromkeys(edited, Objection("pending", str(error)))
@@ -115,6 +115,11 @@ class FileSync:
             self._listing.set(former_listing(digests, file.listing, held, self._listing.current))
             self.store.delete(LISTING_NOTE)
         return held.plan(file.listing, self._listing.current, self._author)
+
+    def _plan_to_send(self, held: HeldListing) -> ListingOutcome:
+        if (outcome := self._plan(self.accepted, held)).commands:
+            self._listing.set(self._listing.current.expecting(outcome.baseline))
+        return outcome
 
     def _finish(self, outcome: ListingOutcome) -> None:
         self._listing.set(outcome.baseline)
