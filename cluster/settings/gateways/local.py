@@ -56,12 +56,10 @@ class LocalCredentials:
         entry, values = entry_of(settings, name), self._values(name)
         if not values or LOCAL in values[-1] or entry.table is not None:
             return bool(values) and LOCAL in values[-1]
-        was_read = self._baseline.applied.get(name, ABSENT).value or (
-            self._baseline.is_first and name in settings.entries
-        )
-        return bool(
-            entry.fingerprints or self._is_local.get(values[-1][SECRETS][0]) or (was_read and not entry.pinned_at)
-        )
+        baseline, secret = self._baseline, values[-1][SECRETS][0]
+        is_old = baseline.is_first or f"revoked/{secret}" in baseline.dropped
+        was_read = baseline.applied.get(name, ABSENT).value or (is_old and name in settings.entries)
+        return bool(entry.fingerprints or self._is_local.get(secret) or (was_read and not entry.pinned_at))
 
     def _version(self, settings: Settings, name: str) -> Version | None:
         entry, values = entry_of(settings, name), self._values(name)
