@@ -88,9 +88,11 @@ class Proposal:
             if refusals := planned.refusals | dict.fromkeys(() if baseline.is_first else regained, REVOKED):
                 raise ConfigError(reasons(refusals))
         writes = planned.writes
-        lost = had | _revocations((name, log.get(name, ABSENT).value) for name in writes)
+        replaced = _revocations((name, log.get(name, ABSENT).value) for name in writes)
         kept = _revocations((name, writes.get(name, log.get(name, ABSENT).value)) for name in self.entries)
-        revoked = (lost.keys() - has - kept.keys()).union(local.displaced(settings)).difference(self.protected)
+        lost = {it for it, name in (*had.items(), *replaced.items()) if it not in has and kept.get(it) != name}
+        revoked = lost.union(local.displaced(settings)).difference(self.protected)
+        writes = writes | {kept[it]: None for it in lost & revoked if kept.get(it) in writes}  # it was renamed
         changes = self._changes(settings, writes, revoked, local)
         next_baseline = planned.baseline(self._log(settings.changed(changes), local))
         dropped = sorted({*baseline.dropped, *had} - has.keys())
