@@ -1,0 +1,1 @@
+"""A seeded model of three hosts that edit, reload and crash. See `__main__`."""
