@@ -52,6 +52,8 @@ class GatewayView:
             name for name in self.refused.values() if name in file and self.refuses(name, file[name][SECRETS][0])
         )
         served: dict[str, Value | None] = dict.fromkeys(refused)
+        taken = {issued_fingerprint(self.kind, each["secret"]) for each in self.issued.values()}
+        served |= {name: None for name, value in file.items() if value[SECRETS][0] in taken}  # by another name
         for name in self.issued.keys() & file.keys():
             own, issued = {it: each for it, each in file[name].items() if it != SECRETS}, self.issued[name]
             served[name] = credential_value(
