@@ -193,7 +193,11 @@ def run(running: RunningVenue, secret: str | None, *, is_new: bool, as_json: boo
                 supervised.aeron_dir,
                 running.reload,
                 files=sources,
-                commands={"differences": running.report_differences, "follow": running.follow},
+                commands={
+                    "differences": running.report_differences,
+                    "follow": running.follow,
+                    "reload keys": running.reload_keys,
+                },
                 differences=lambda: running.watch.differences,
             )
         )

@@ -8,8 +8,10 @@ from pathlib import Path
 from typing import Any
 
 from seriatim._common.log import Log
+from seriatim._common.throttled_log import ThrottledLog
 from seriatim._transport.control import local_processes
 from seriatim.cluster.access import ClusterAccess
+from seriatim.cluster.settings.commands import TARGETS
 from seriatim.cluster.settings.differences import reasons, report
 from seriatim.cluster.settings.listing import LISTING_KINDS
 from seriatim.cluster.settings.options import DEFAULTS
@@ -40,7 +42,6 @@ COMPARE_TIMEOUT_S = 0.9
 """Time for which a status waits for a fresh comparison of the venue file."""
 RELOADING = "node", "recorder", "gateway"
 """The commands that have settings files."""
-GENERATED_KINDS = {"users": "user", "http": "api-key", "fix": "fix-client"}
 
 
 @dataclass
@@ -57,19 +58,18 @@ class RunningVenue:
     """The sinks and the copies of services, by name and command."""
     _pending_reload: list[Component] = field(default_factory=list)
     """Components that were starting during a reload, and may have read the previous files."""
-    _written_revision: int = 0
-    """That of a single node's settings in the generated files."""
 
     def __post_init__(self) -> None:
         self.file = self.supervised.folder / VENUE_FILE
+        self._log = ThrottledLog("seriatim.up")
         self._stores = [SettingsStore(journal) for journal, _ in self._members()]
         self.sync = self._open_sync(self._declared(self.venue))
         self.watch = FileWatch(self.file, self.sync, self._read_declared, self._local_state, self._catch_up)
         if not self._stores:
-            self.sync.apply_access(self.sync.accepted, is_start=True)
-            self._write_files()
+            self.sync.start_access()
         elif self.venue.exists:
             migrate_access(self.sync.access, self.sync.accepted.access, self.supervised.folder, self._stores[0])
+        self._write_files()
 
     @property
     def locations(self) -> dict[str, str]:
@@ -84,7 +84,7 @@ class RunningVenue:
         """Apply the venue file at a start, once the nodes run. Raises ConfigError or a client's error."""
         if self.supervised.cluster and self.venue.exists:
             self.supervised.cluster.leader()
-            self.sync.apply_access(self.sync.accepted, is_start=True)
+            self.sync.start_access()
         self.sync.set_listing()
         self.watch.start()
 
@@ -110,7 +110,7 @@ class RunningVenue:
 
     def _declared(self, venue: VenueFile) -> Declared:
         """The entries of the kinds that no other file has."""
-        kinds = [*LISTING_KINDS, *(kind for it, kind in GENERATED_KINDS.items() if it in self.files.generated)]
+        kinds = [*LISTING_KINDS, *(kind for kind, it in TARGETS.items() if it in self.files.generated)]
         file = declared_in(venue, self.file)
         return file.only([*kinds, "option"]) if self._stores else file.only(kinds).for_single_node()
 
@@ -125,8 +125,7 @@ class RunningVenue:
     def _catch_up(self) -> None:
         """Apply the file once `cluster upgrade` has given the log its settings."""
         if not self.sync.is_held and self._local_state()[0].revision:
-            with self.sync.lock:
-                self.sync.apply_access(self.sync.accepted, is_start=True)
+            self.sync.start_access()
 
     def _operator(self) -> ClientConfig:
         cluster = self.supervised.cluster
@@ -170,45 +169,50 @@ class RunningVenue:
         """Check the whole venue file, and then apply it. Nothing is ever taken back. Raises ConfigError if nothing has
         changed, NoAnswer if that is unknown, and OperationIncomplete for what is left.
         """
-        with self.sync.lock:
-            try:
-                venue, files = self._read_checked()
-                self.sync.reload(self._declared(venue))
-            except Exception:
-                self._reload_or_log(self.components)  # their files are unchanged, but they reopen their logs
-                raise
-            self.venue, self.files = venue, files
-            refusals = self.follow()
-            with suppress(SeriatimError, OSError):  # it leaves an objection for each edit
-                self.sync.apply_listing()
+        try:
+            venue, files = self._read_checked()
+            self.sync.reload(self._declared(venue))
+        except Exception:
+            self._reload_or_log(self.components)  # their files are unchanged, but they reopen their logs
+            raise
+        self.venue, self.files = venue, files
+        refusals = self.follow()
+        with suppress(SeriatimError, OSError):  # it leaves an objection for each edit
+            self.sync.apply_listing()
         self.update_consumers()
         self.watch.refresh(COMPARE_TIMEOUT_S)
         if left := "; ".join(filter(None, (refusals, reasons(self.sync.objections)))):
             raise OperationIncomplete(left)
 
+    def reload_keys(self) -> str:
+        """Read the users' key files again, but not the venue file, which may have edits that are not due yet."""
+        self.sync.reload(self._declared(self.venue))
+        return self.follow()
+
     def follow(self) -> str:
         """Generate the processes' files, and reload them. Return what has failed."""
         try:
             self._write_files()
-        except OSError as error:
+        except (ConfigError, OSError) as error:
             return f"the processes' files cannot be written: {error}"
         return "; ".join(self._reload_components(self.components))
 
     def poll(self) -> None:
         """Reload components that were still starting or have missed a command's change, and reap orphans."""
         reap_orphans({child.pid for each in self.components if (child := each.supervised.process)})
-        if 0 < self._written_revision < self.sync.store.read().revision and (error := self.follow()):
-            log.error("a change of the settings is not in effect", error=error)
+        if self._written != self._generated_from() and (error := self.follow()):
+            self._log.warning("a change of the settings is not in effect", error=error)
         if self._pending_reload:
             self._reload_or_log(self._pending_reload)
 
+    def _generated_from(self) -> object:
+        """A value that changes if a start's reading or a command has outdated the generated files."""
+        return self.sync.access.current.waiting if self._stores else self.sync.store.read().revision
+
     def _write_files(self) -> None:
-        if not (isinstance(node := self.sync.log, NodeLog) and self.files.generated):
-            return self.files.write()
-        revision = node.stored().revision
-        self.files.write(node.generated)
-        self._written_revision = revision
-        return None
+        source, node = self._generated_from(), self.sync.log
+        self.files.write(node.generated if isinstance(node, NodeLog) else self.sync.generated)
+        self._written = source
 
     def _reload_or_log(self, components: list[Component]) -> None:
         for refusal in self._reload_components(components):

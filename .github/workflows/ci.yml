@@ -39,10 +39,18 @@ jobs:
         target: [test-system, soak]
     steps:
       - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
       - uses: actions/setup-python@v6
         with:
           python-version: "3.11"
       - uses: mamba-org/setup-micromamba@v2
+      - name: Install the previous release, for the rolling upgrades
+        if: matrix.target == 'test-system'
+        run: |
+          git worktree add "$RUNNER_TEMP/previous" c044394
+          make -C "$RUNNER_TEMP/previous" setup
+          echo "SERIATIM_PREVIOUS_PYTHON=$RUNNER_TEMP/previous/.venv/bin/python" >> "$GITHUB_ENV"
       - run: sudo --preserve-env env "PATH=$PATH" .ci/run ${{ matrix.target }}
 
   wheel:

@@ -57,7 +57,6 @@ PEER_CLAIMS = "member-", "standby-"
 INTERRUPTED = "`seriatim cluster recover` was interrupted; run it again"
 SEED_FILE = "seed.json"
 SURVIVORS_NOTES = ["member-files", "venue-access", "venue-listing", "user-files", "venue-file"]
-"""The baselines of its files; the last two are those of release 0.4.0."""
 """The notes that a survivor keeps, so that its files' edits since it stopped still take effect."""
 SKIPPED_TERMS = 1_000_000
 """A cluster that continues another's log begins this many terms later, so that no term has a leader in both."""

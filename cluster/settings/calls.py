@@ -35,8 +35,8 @@ def _propose(update: Update, *, proposal: dict[str, Any], is_trial: bool) -> dic
     return {"baseline": outcome.baseline.as_json(), "written": outcome.written, "objections": outcome.objections}
 
 
-def _compare(update: Update, *, entries: dict[str, Any], kinds: list[str]) -> dict[str, Any]:
-    return {"differences": differences(entries, update(lambda _: {}), kinds)}
+def _compare(update: Update, *, entries: dict[str, Any], kinds: list[str], omitted: list[str]) -> dict[str, Any]:
+    return {"differences": differences(entries, update(lambda _: {}), kinds, omitted)}
 
 
 def _show(update: Update) -> dict[str, Any]:

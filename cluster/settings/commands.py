@@ -10,7 +10,9 @@ from seriatim.cluster.settings.proposal import Proposal
 from seriatim.cluster.settings.table import Changes, Settings
 from seriatim.cluster.settings.users import entries as users
 
-TARGET_KINDS = {"users": "user", "key": "user", **KINDS}
+TARGETS = {"user": "users", "api-key": "http", "fix-client": "fix"}
+"""The file that lists each kind of credential."""
+TARGET_KINDS = {"key": "user"} | {target: kind for kind, target in TARGETS.items()}
 """The kind of entry for each target of a `Change`."""
 
 

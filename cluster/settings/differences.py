@@ -42,7 +42,7 @@ def compare(file: Mapping[str, Value], log: Log, kinds: Sequence[str] = ()) -> l
             found.append(Difference(name, "local", "it applies only where a file has it"))
         else:
             details = (_detail(each, value.get(each), held.get(each)) for each in fields if each != LOCAL)
-            found.append(Difference(name, "differs" if value else "unlisted", "; ".join(details)))
+            found.append(Difference(name, "differs", "; ".join(details)))
     others = (name for name, each in log.items() if each.value and name not in file and kind_of(name) in kinds)
     return found + [Difference(name, "unlisted", "only the log has it") for name in others]
 

@@ -39,8 +39,11 @@ def held_entries(settings: Settings, kinds: Sequence[str] = ACCESS_KINDS) -> dic
     return {name: held_entry(settings, name) for name in names if kind_of(name) in kinds}
 
 
-def differences(file: Mapping[str, Value], settings: Settings, kinds: Sequence[str]) -> list[Difference]:
-    """Compare the settings with a file that is meant to have all entries of these `kinds`."""
+def differences(
+    file: Mapping[str, Value], settings: Settings, kinds: Sequence[str], omitted: Sequence[str] = ()
+) -> list[Difference]:
+    """Compare the settings with a file that is meant to have all entries of these `kinds`, and lacks the `omitted`."""
+    file = {name: value for name, value in file.items() if name not in omitted}
     log = held_entries(settings, [*{*kinds, *map(kind_of, file)}])
     for name in {OPERATOR_ENTRY, FIRST_KEY_ENTRY}.difference(file):
         log.pop(name, None)

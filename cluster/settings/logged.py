@@ -23,6 +23,8 @@ from seriatim.errors import ConfigError
 COMMIT_TIMEOUT_S = 3.0
 SETTINGS_BYTES_MAX = RESPONSE_BYTES_MAX // 2
 """Size beyond which no entry is added. Settings travel in one message, which must keep room for revocations."""
+TOTAL_BYTES_MAX, REVOCATION_BYTES = RESPONSE_BYTES_MAX - (1 << 19), 2 << 20
+"""The limit that includes revisions and places, and the part of it that no addition may take."""
 
 
 class LoggedSettings:
@@ -108,7 +110,7 @@ class LoggedSettings:
         counted = {name: value for name, value in after.entries.items() if not name.startswith(("revision/", "reach/"))}
         is_growing = any(not name.startswith(("revoked/", "removed/")) for name in counted.keys() - before.entries)
         is_full = is_growing and len(json.dumps(counted)) > SETTINGS_BYTES_MAX
-        if is_full or len(json.dumps(after.entries)) > (1.7 if is_growing else 1.9) * SETTINGS_BYTES_MAX:
+        if is_full or len(json.dumps(after.entries)) > TOTAL_BYTES_MAX - REVOCATION_BYTES * is_growing:
             raise ConfigError(f"the cluster's settings would exceed {SETTINGS_BYTES_MAX >> 20} MiB; remove unused ones")
         for check in self.checks:
             check(after)

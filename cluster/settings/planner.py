@@ -180,6 +180,11 @@ def plan(file: Mapping[str, Value], baseline: Baseline, log: Log, check: Check =
         writes = {name: each[0] for name, each in candidates.items() if each[0] != log.get(name, ABSENT).value}
         blamed = {name: each for name, each in (check(writes) if writes else {}).items() if candidates[name][1:]}
         if not blamed:
+            for name in (name for name in objections.keys() & writes if writes[name] is None):
+                state, reason = objections[name]
+                objections[name] = Objection(
+                    state, f"{reason}; the edit has withdrawn its last right, and so removed it"
+                )
             return Plan(writes, objections, baseline, merges)
         objections = blamed | objections
         for name in blamed:
@@ -216,7 +221,7 @@ class _Merge(NamedTuple):
             return [held], False
         edited = [name for name in differing_fields(old, new) if new.get(name) != held.get(name)]
         clean = [] if is_first and old is None else [name for name in edited if self._is_unchanged(name)]
-        withdrawals = [self._withdrawal(new, held, clean, rotates=rotates) for rotates in (True, False)]
+        withdrawals = [self._withdrawal(new, held, swapped) for swapped in ([*clean, SECRETS], [])]
         if any(not _only_withdraws(name, new, old, withdrawals[0] or held) for name in edited if name not in clean):
             return withdrawals, True
         merged = None if withdrawals[0] is None else _with(withdrawals[0], {name: new.get(name) for name in clean})
@@ -233,18 +238,21 @@ class _Merge(NamedTuple):
         """True if the log has a field as the file last applied it."""
         return (self.base or ABSENT).state_of(name) == (self.held or ABSENT).state_of(name)
 
-    def _withdrawal(self, new: Value, held: Value, clean: Collection[str], *, rotates: bool) -> Value | None:
-        """The log's value without the access that the edit takes away; None if no right is left."""
+    def _withdrawal(self, new: Value, held: Value, swapped: Collection[str]) -> Value | None:
+        """The log's value without the access that the edit takes away. A list that would be empty gets the file's
+        items if it may be `swapped`. Otherwise the current secret stays, and an entry without rights is removed.
+        """
         changed: Value = {it: True for it in RESTRICTIONS if it in new and any(it not in old for old in self.listed)}
         for name in filter(held.__contains__, RIGHTS):
             had, has = {item for old in self.listed for item in old.get(name, ())}, new.get(name, [])
             kept = [item for item in held[name] if item in has or item not in had]
             if name == SECRETS:
                 joins_overlap = has == held[name][:1] and had.isdisjoint(has)  # which the old key is to outlast
-                changed[name] = held[name] if joins_overlap else kept or (has if rotates else held[name])
+                stays = joins_overlap or (name not in swapped and kept[:1] != held[name][:1])
+                changed[name] = held[name] if stays else kept or has
             elif kept or name not in REQUIRED_RIGHTS:
                 changed[name] = kept or None
-            elif name in clean:
+            elif name in swapped:
                 changed[name] = has
             else:
                 return None
@@ -260,6 +268,8 @@ class _Merge(NamedTuple):
             return Version(None, after.revisions) if self.listed and is_gone else self.base
         if after.value == self.new and (base.value is None or after.author == APPLY):
             return Version(self.new, after.revisions)
+        if is_waiting and after.value is None and (removed := (self.held or ABSENT).value):
+            return Version(None, after.revisions if all(map(self._is_unchanged, removed)) else base.revisions)
         if is_waiting and (base.value is None or after.value is None):
             return self.base
         now, written = after.value or {}, differing_fields((self.held or ABSENT).value, after.value)

@@ -34,6 +34,7 @@ REVOKED = Objection(
     "its secret was revoked, so the file seems to be an old copy; use a new secret, delete the table, or restore that "
     "secret with the `add` or `rotate` of `seriatim admin`",
 )
+RETIRING = Objection("invalid", "its key is retiring, so the key file seems to be an old copy; give it the new key")
 
 
 class Outcome(NamedTuple):
@@ -77,7 +78,7 @@ class Proposal:
         """Plan against the settings, or against a command's view of them. Raises ConfigError to refuse."""
         local = LocalCredentials(self.entries, self.baseline, settings, is_own_file=self.gateway_user is not None)
         log = self._log(settings, local) if held is None else held
-        baseline = self.baseline or Baseline.of(log, self.entries if held is None else held)
+        baseline = self._baseline(settings, log) or Baseline.of(log, self.entries if held is None else held)
         had = _revocations((name, each) for name in baseline.names for each in baseline.listed(name))
         has = _revocations(self.entries.items())
         unknown = local.names.intersection(self.entries).difference(log)  # their gateway serves them, so add them
@@ -87,7 +88,7 @@ class Proposal:
             regained = (name for it, name in has.items() if it not in had and self._is_revoked(settings, it, name))
             if refusals := planned.refusals | dict.fromkeys(() if baseline.is_first else regained, REVOKED):
                 raise ConfigError(reasons(refusals))
-        writes = planned.writes
+        writes = planned.writes | _renamed(planned.writes, baseline, log, local.names)
         replaced = _revocations((name, log.get(name, ABSENT).value) for name in writes)
         kept = _revocations((name, writes.get(name, log.get(name, ABSENT).value)) for name in self.entries)
         lost = {it for it, name in (*had.items(), *replaced.items()) if it not in has and kept.get(it) != name}
@@ -110,6 +111,29 @@ class Proposal:
                 log[name] = self.baseline.applied.get(name) or Version(value if self.baseline.is_first else {})
         return log
 
+    def _baseline(self, settings: Settings, log: Log) -> Baseline | None:
+        if (baseline := self.baseline) is None:
+            return None
+
+        def is_namesake(name: str) -> bool:
+            """True if the file never had the log's entry of this name, so deleting its table withdraws nothing."""
+            own = _revocations((name, each) for each in baseline.listed(name))
+            held = _revocations([(name, log.get(name, ABSENT).value)])
+            is_known = any(each in held or each in settings.entries for each in own)
+            return bool(held) and not is_known and baseline.applied.get(name, ABSENT).value is None
+
+        namesakes = {*filter(is_namesake, baseline.waiting.keys() - self.entries.keys())}
+        unset = (name for name in self.entries if baseline.is_first and held_entry(settings, name) == Version({}))
+        applied = dict.fromkeys(unset, Version({})) | baseline.applied  # a first file may set an option that none has
+        return replace(baseline, applied=applied).only(lambda name: name not in namesakes)
+
+    def _undoes_rotation(self, settings: Settings, name: str, value: Value | None) -> bool:
+        """True for a key file from before an overlap. Only a reload takes that for an edit."""
+        retiring = settings.entries.get(name, {}).get("keys", ())[1:]
+        if not (self.baseline and value and retiring and value[SECRETS] == retiring):
+            return False
+        return self.is_start or self.baseline.waiting.get(name, {}).get(SECRETS) == retiring
+
     def _is_revoked(self, settings: Settings, revocation: str, name: str) -> bool:
         if self.author == COMMAND or not (revoker := settings.entries.get(revocation)):
             return False
@@ -120,6 +144,8 @@ class Proposal:
         wanted = _revocations(writes.items())
         if revived := [name for each, name in wanted.items() if self._is_revoked(settings, each, name)]:
             return dict.fromkeys(revived, REVOKED)
+        if undone := [name for name, value in writes.items() if self._undoes_rotation(settings, name, value)]:
+            return dict.fromkeys(undone, RETIRING)
         shared = {name: value for name, value in writes.items() if name not in local}
         errors = *_user_errors(settings, writes), *_duplicate_keys(settings, shared, writes)
         return {name: Objection("invalid", reason) for name, reason in errors}
@@ -143,8 +169,8 @@ class Proposal:
                 own = self.entries.get(name) if name in local.names else None
                 changes |= gateways.set_place(after, name, self.author, own)
             old, new = held_entry(before, name), held_entry(after, name).value
-            is_unshared = old.value is not None and LOCAL not in old.value and old.value != new
-            if is_unshared or (name in writes and name not in local.names):
+            was_shared = old.value is not None and LOCAL not in old.value and old.value != new
+            if was_shared or (name in writes and name not in local.names):
                 changes[f"revision/{name}"] = [self.author, revised(old, new, self.author).revisions]
         return before.differing(changes)
 
@@ -156,6 +182,16 @@ def revocation(name: str, secret: str) -> str:
 
 def _revocations(values: Iterable[tuple[str, Value | None]]) -> dict[str, str]:
     return {revocation(name, each): name for name, value in values for each in (value or {}).get(SECRETS, ())}
+
+
+def _renamed(writes: Writes, baseline: Baseline, log: Log, local: Collection[str]) -> Writes:
+    """Plan each renamed API key under its former name, so that the new name undoes no change of its settings."""
+    keys = {name: value for name, value in writes.items() if kind_of(name) == "api-key" and name not in local}
+    former, renamed = _revocations((name, log.get(name, ABSENT).value) for name in keys), Writes()
+    for secret, name in _revocations(keys.items()).items():
+        if (old := former.get(secret, name)) != name and (value := keys[name]):
+            renamed[name] = plan({old: value}, baseline.only(old.__eq__), log).writes.get(old, log[old].value)
+    return renamed
 
 
 def _set_user(name: str, value: Value | None) -> Changes:

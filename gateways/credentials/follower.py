@@ -37,6 +37,7 @@ CALL_TIMEOUT_S = POLL_S + 2.0
 RETRY_MIN_S, RETRY_MAX_S = 0.125, 2.0
 """Pause after all members have failed. At the maximum, which outlasts an election, the gateway asks the node."""
 SYNC_TIMEOUT_S = 3.0
+SHARED = Objection("conflict", "it is valid at every gateway, so only `seriatim admin settings apply` changes that")
 
 
 class CredentialFollower(Closeable):
@@ -121,10 +122,14 @@ class CredentialFollower(Closeable):
             must_confirm = bool(self.view.revision and revoked)
             trial = self._send_edit(venue, values, is_trial=True) if must_confirm or self._is_connected else None
             apply(view := GatewayView(**trial["view"]) if trial else self.view)
+            before = self.entries()
             self._venue, self._listed, self._values, self.view = venue, listed, values, view
             if response := trial and (trial if self._is_generated else self._send_edit(venue, values, is_trial=False)):
                 self._advance(response)
                 self._adopt(response)
+                edited = [name for name, value in self.entries().items() if before.get(name, value) != value]
+                shared = (name for name in edited if self.view.issued.get(name.partition("/")[2], {}).get("table"))
+                self._objections = dict.fromkeys(shared, SHARED) | self._objections  # they count only if they differ
                 if self.view != view:
                     apply(self.view)
             elif must_confirm:

@@ -111,11 +111,37 @@ def test_a_late_edit_gives_back_no_role_although_the_log_is_as_the_file_left_it(
         held.check(ann="a1")
 
 
-def test_deleting_a_table_that_was_in_conflict_removes_the_user(held: Cluster):
+@pytest.mark.parametrize(("key", "left"), [("b1", {}), ("b2", {"bob": "b1"})], ids=["the same user", "a namesake"])
+def test_deleting_a_table_that_was_in_conflict_removes_only_the_user_that_it_meant(held: Cluster, key: str, left):
+    held.command("remove", "ann")
     held.command("add", "bob", "b1")
-    assert held.read(1, ann="a1", bob="b2") == {"bob": "conflict"}
-    held.read(1, ann="a1")
+    assert held.read(1, bob=key, roles=Roles.OBSERVE) == {"bob": "conflict"}
+    held.read(1)
+    held.check(**left)
+
+
+def test_an_entry_with_a_revoked_key_gains_no_role_and_returns_with_the_current_file(held: Cluster):
+    held.read(1, ann="a2", roles=Roles.OBSERVE)
+    assert held.read(1, ann="a1") == {"ann": "invalid"}
+    held.check()
+    held.read(1, is_reload=True, ann="a2", roles=Roles.OBSERVE)
+    held.check(ann="a2", roles=Roles.OBSERVE)
+
+
+def test_a_start_with_the_files_from_before_an_overlap_keeps_the_new_key(held: Cluster):
+    held.read(1, ann="a2 a1")
+    assert held.read(1, ann="a1") == held.read(1, is_reload=True, ann="a1") == {"ann": "invalid"}
+    held.check(ann="a2 a1")
+    held.read(1, ann="a2 a1")
+    held.read(1, is_reload=True, ann="a1")
     held.check(ann="a1")
+
+
+def test_a_first_file_sets_an_option_only_if_nobody_has(held: Cluster):
+    name, value = "option/listed-users-only", {"listed-users-only": True}
+    first = Proposal({name: value}, "member 3", Baseline(is_first=True))
+    assert first.plan(unset := held.settings.changed({name: {}})).changes[name] == value
+    assert first.plan(unset.changed({f"revision/{name}": ["member 1", {"listed-users-only": 2}]})).changes == {}
 
 
 def test_only_a_command_restores_what_a_command_has_revoked(held: Cluster):

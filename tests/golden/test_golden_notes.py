@@ -30,7 +30,7 @@ Edits = dict[str, Any]
 
 def unpack(folder: Path, name: str) -> Listed:
     notes = json.loads((NOTES / f"{name}.json").read_text())
-    listed = Listed(**notes.pop("listing"))
+    listed = Listed(**{"stopped": {}} | notes.pop("listing"))
     for path, content in notes.items():
         (folder / path).parent.mkdir(exist_ok=True)
         (folder / path).write_text(json.dumps(content))

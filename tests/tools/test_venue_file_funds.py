@@ -2,6 +2,7 @@
 
 import re
 import tomllib
+from dataclasses import replace
 from decimal import Decimal
 
 import pytest
@@ -210,6 +211,21 @@ def test_a_late_edit_does_not_repeat_what_a_command_has_reverted():
     venue.baseline = stale
     assert (venue.load(edited), venue.basis_points) == (["conflict"], [10, 20, 50])
     assert (venue.load(edited, is_start=True), venue.basis_points) == ([], [10, 30, 50])
+
+
+def test_a_commands_rate_keeps_its_revision_once_any_host_has_seen_it():
+    stale, edited = (venue := ListedEngine()).baseline, EXAMPLE.replace("0.2%", "0.3%")
+    venue.apply(SetFees("0.001", "0.003", 1))
+    venue.load(edited)
+    venue.apply(SetFees("0.001", "0.002", 1))
+    venue.baseline = stale
+    assert venue.load(edited) == ["conflict"]
+
+
+def test_a_new_cap_overwrites_none_that_a_command_has_set():
+    (venue := ListedEngine(NO_CAP)).load(NO_CAP.replace("0.01", "0.5"))
+    venue.apply(replace(venue.engine.funds().instruments[-1], fee_cap=Decimal("0.02")))
+    assert (venue.load(EXAMPLE.replace("0.01", "0.5")), venue.basis_points) == (["conflict"], [10, 20, 200])
 
 
 def test_a_cap_can_be_added_after_it_has_followed_the_rates():

@@ -7,7 +7,7 @@ from seriatim._reload.apply import Outcome, apply, reload_process
 from seriatim._reload.change import Change, UnknownName
 from seriatim._transport.control import LocalProcess
 from seriatim.auth._credentials import client_fingerprint
-from seriatim.cluster.settings.commands import entry_name, plan_command
+from seriatim.cluster.settings.commands import TARGETS, entry_name, plan_command
 from seriatim.cluster.settings.differences import kind_of
 from seriatim.cluster.settings.planner import SECRETS, Value, differing_fields
 from seriatim.cluster.settings.store import is_generated, venue_store
@@ -15,10 +15,7 @@ from seriatim.cluster.settings.table import Changes, Settings
 from seriatim.config import ClientConfig
 from seriatim.errors import ConfigError
 from seriatim.venue.settings.declared import Declared
-from seriatim.venue.settings.single_node import NodeLog
-
-TARGETS = {"user": "users", "api-key": "http", "fix-client": "fix"}
-"""The file that lists each kind of credential."""
+from seriatim.venue.settings.single_node import NodeLog, as_toml
 
 
 class LocalNode:
@@ -83,11 +80,8 @@ class LocalNode:
     def edit_own_file(self, name: str, file: Declared) -> Iterator[Outcome]:
         """Give an entry its value from `file`, in the file of its kind."""
         (kind, _, own_name), value, old = name.partition("/"), file.access[name], self.log.own.get(name)
-        if "read-only" in value:  # a file has no such key
-            value = {"drop-copy-of": []} | value
-        table = {it: value.get(it) for it in differing_fields(old, value) if it not in (SECRETS, "read-only")}
-        if old and "read-only" in old:
-            table["drop-copy-of"] = value.get("drop-copy-of")
+        wanted = as_toml(value)
+        table = {it: wanted.get(it) for it in differing_fields(as_toml(old or {}), wanted) if it != SECRETS}
         texts = file.secrets | file.passwords
         first, *newer = (bytes.fromhex(it).decode() if kind == "user" else texts[it] for it in reversed(value[SECRETS]))
         changes = [Change("change" if old else "add", TARGETS[kind], own_name, first, table)] * bool(table or not old)

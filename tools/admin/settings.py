@@ -51,7 +51,7 @@ class Target(NamedTuple):
     def differences(self, file: Declared) -> list[Difference]:
         """Compare a file with the venue's settings."""
         kinds = [kind for kind in file.kinds if kind in ACCESS_KINDS]
-        result = self.log.call("compare settings", entries=file.access, kinds=kinds)
+        result = self.log.call("compare settings", entries=file.access, kinds=kinds, omitted=file.omitted)
         listing = self.log.listing().differences(file.listing) if "instrument" in file.kinds else []
         return with_objections([*(Difference(*each) for each in result["differences"]), *listing], {})
 

@@ -98,13 +98,12 @@ class RunningHost(RunningVenue):
             if not self.venue.exists and self.sync.log.listing().listed.next_id == FIRST_INSTRUMENT.id:
                 self.list_first_instrument()
             self.sync.store.save(NEW_VENUE_NOTE, False)
-        with self.sync.lock:
-            try:
-                self.sync.apply_access(self.sync.accepted, is_start=True)
-                self.sync.apply_listing()
-            except ConfigError:
-                self._has_edits = False  # trading does not wait for what the cluster refuses
-                raise
+        try:
+            self.sync.start_access()
+            self.sync.apply_listing()
+        except ConfigError:
+            self._has_edits = False  # trading does not wait for what the cluster refuses
+            raise
         self._is_applied = True
         return None
 

@@ -1,7 +1,7 @@
 """Plans a file's assets, fees, calendars and instruments against a venue's. It is pure.
 
-The engine has their values. The entry `revision/NAME` also has the value that a file last set, so any other value is
-a command's.
+The engine has their values. The entry `revision/NAME` also has the value that a host last set or saw, so any other
+value is a command's.
 """
 
 from collections.abc import Mapping
@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from seriatim.cluster.settings.differences import Difference, compare, kind_of
 from seriatim.cluster.settings.listing import LISTING_KINDS, Listed, rates_value, sizes_value
-from seriatim.cluster.settings.planner import COMMAND, Baseline, Objection, Value, Version, plan
+from seriatim.cluster.settings.planner import ABSENT, COMMAND, Baseline, Objection, Value, Version, plan
 from seriatim.cluster.settings.revisions import revised
 from seriatim.cluster.settings.table import Changes, Settings
 from seriatim.engine import Command, FundedInstrument
@@ -59,14 +59,13 @@ class HeldListing:
         baseline = self._with_default(baseline) if baseline else Baseline.of(log, file)
         planned = plan(file, baseline, log, lambda writes: ListingSteps(self.listed, writes).objections)
         commands = ListingSteps(self.listed, planned.writes).commands if planned.writes else {}
-        changes = Changes()
+        # Recording a command's value keeps its revision if another command restores the one before.
+        changes = self.settings.differing({f"revision/{it}": _record(held[it]) for it in held.keys() & file.keys()})
         for name, value in planned.writes.items():
-            old = held.get(name, Version(None))
-            funding = next(
-                (rates_value(it) for it in commands[name] if isinstance(it, FundedInstrument)), old.value or {}
-            )
-            new = revised(old, (value or {}) | ({CAP: funding[CAP]} if CAP in funding else {}), author)
-            log[name], changes[f"revision/{name}"] = new._replace(value=value), [author, new.revisions, new.value]
+            old = held.get(name, ABSENT).value or {}
+            funding = next((rates_value(it) for it in commands[name] if isinstance(it, FundedInstrument)), old)
+            new, cap = revised(log.get(name, ABSENT), value, author), {CAP: funding[CAP]} if CAP in funding else {}
+            log[name], changes[f"revision/{name}"] = new, _record(new._replace(value=(value or {}) | cap))
         return ListingOutcome(commands, changes, planned.baseline(log), planned.objections, planned.refusals)
 
     def start_baseline(self, file: Mapping[str, Value]) -> Baseline:
@@ -84,16 +83,13 @@ class HeldListing:
         return Baseline(applied)
 
     def _seen_by(self, file: Mapping[str, Value], baseline: Baseline | None) -> dict[str, Version]:
-        """A cap that the file omits follows the rates, so it is neither a difference nor a conflict."""
+        """A cap that the file omits follows the rates, so only its revision shows that somebody has set it."""
         log = {name: Version({}) for name, value in file.items() if not value} | self.log()
         for name in log.keys() & file.keys():
-            held, revisions, author = log[name]
-            base = baseline.applied.get(name) if baseline else None
-            if held and CAP in held and held[CAP] != file[name].get(CAP):
-                is_new = base is not None and CAP not in (base.value or {})
-                if CAP not in file[name] or is_new:
-                    seen = {**revisions, CAP: base.revisions.get(CAP, 0) if base else 0}
-                    log[name] = Version({it: each for it, each in held.items() if it != CAP}, seen, author)
+            held, base = log[name].value, baseline.applied.get(name) if baseline else None
+            is_omitted = CAP not in file[name] or (base is not None and CAP not in (base.value or {}))
+            if held and is_omitted and held.get(CAP) != file[name].get(CAP):
+                log[name] = log[name]._replace(value={it: each for it, each in held.items() if it != CAP})
         return log
 
     def _with_default(self, baseline: Baseline) -> Baseline:
@@ -102,3 +98,7 @@ class HeldListing:
         if baseline.is_first or self.listed.ids.get(name) != FIRST_INSTRUMENT.id:
             return baseline
         return replace(baseline, applied={name: Version(sizes_value(FIRST_INSTRUMENT))} | baseline.applied)
+
+
+def _record(version: Version) -> list[object]:
+    return [version.author, version.revisions, version.value]

@@ -12,6 +12,7 @@ from typing import Any
 
 from seriatim._common.atomic_files import SECRET, write_file
 from seriatim._reload.apply import locked
+from seriatim._reload.change import REMOVED_CLIENT
 from seriatim.auth.keys import retiring_file
 from seriatim.cluster.peer_service.protocol import Fields
 from seriatim.cluster.settings.calls import CALLS, POSITIONS
@@ -32,6 +33,7 @@ from seriatim.cluster.settings.planner import (
 from seriatim.cluster.settings.proposal import Proposal
 from seriatim.cluster.settings.store import SettingsStore, read_single_node
 from seriatim.cluster.settings.table import Plan, Settings
+from seriatim.cluster.settings.users.entries import OWNED
 from seriatim.config import ClientConfig
 from seriatim.errors import NoAnswer
 from seriatim.gateways.fix.cluster_clients import consistent
@@ -91,7 +93,7 @@ class NodeLog(VenueLog):
             return self._users(settings)
         if purpose == "http":
             keys = ((name, each) for name, each in entries_of(settings, "api-key").items() if each.table)
-            return {**table, "key": {name: {"hash": each.secret, **_as_toml(each.table or {})} for name, each in keys}}
+            return {**table, "key": {name: {"hash": each.secret, **as_toml(each.table or {})} for name, each in keys}}
         return {**table, "client": _clients(settings, table.get("client", {}))} if purpose == "fix" else table
 
     def _complete(self, stored: Settings) -> Settings:
@@ -123,7 +125,8 @@ def start_baseline(file: Mapping[str, Value], baseline: Baseline, settings: Sett
     """The baseline with which a start sets what its file says, but returns no access that a command has withdrawn."""
     applied = dict(baseline.applied)
     for name, (held, revisions, _) in held_entries(settings).items():
-        if held and name in file and name in applied and (base := applied[name].value):
+        is_same = held and name in file and held[SECRETS][0] == file[name][SECRETS][0]
+        if held and is_same and name in applied and (base := applied[name].value):
             forced = [each for each in differing_fields(held, file[name]) if not _grants(each, file[name], held)]
             value = without_defaults(base | {each: held.get(each) for each in forced})
             applied[name] = Version(value, {**applied[name].revisions, **{it: revisions.get(it, 0) for it in forced}})
@@ -133,20 +136,21 @@ def start_baseline(file: Mapping[str, Value], baseline: Baseline, settings: Sett
 def _grants(name: str, value: Value, held: Value) -> bool:
     if name in RIGHTS:
         return name == SECRETS or not {*value.get(name, ())} <= {*held.get(name, ())}
-    return name in RESTRICTIONS and name in held
+    return name in ("user", *OWNED) or (name in RESTRICTIONS and name in held)
 
 
-def _as_toml(table: Mapping[str, Any]) -> dict[str, Any]:
-    return {name.replace("_", "-"): each for name, each in table.items() if each and name != "read_only"}
+def as_toml(fields: Mapping[str, Any]) -> dict[str, Any]:
+    """The table of a gateway's file for a credential's settings."""
+    table = {name.replace("_", "-"): each for name, each in fields.items() if each}
+    return ({"drop-copy-of": []} if table.pop("read-only", False) else {}) | table
 
 
 def _clients(settings: Settings, given: Mapping[str, Any]) -> dict[str, Any]:
     """Paths come from the file. A gateway whose last client is removed must not admit everybody."""
     entries = entries_of(settings, "fix-client")
-    tables: dict[str, Any] = {name: {"disabled": True} for name in given}
+    tables: dict[str, Any] = dict.fromkeys(given, REMOVED_CLIENT)
     for name, fields in consistent({name: each.table for name, each in entries.items() if each.table}).items():
         paths = {it: each for it, each in given.get(name, {}).items() if it.endswith("dictionary")}
-        password, copies = settings.entries[f"password/{entries[name].secret}"], fields.get("read_only")
-        tables[name] = ({"drop-copy-of": []} if copies else {}) | _as_toml(fields | {"password": password}) | paths
+        tables[name] = as_toml(fields | {"password": settings.entries[f"password/{entries[name].secret}"]}) | paths
     is_closed = any(each.author == COMMAND for each in held_entries(settings, ["fix-client"]).values())
     return tables or (CLOSED_FIX["client"] if is_closed else {})

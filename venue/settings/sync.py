@@ -1,13 +1,19 @@
 """Applies a venue file to the log: first the access in one atomic change, and then the listing."""
 
 import threading
+from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
+from typing import Any
 
 from seriatim._common.log import Log
-from seriatim.cluster.settings.differences import kind_of, reasons, title
+from seriatim._reload.change import GATEWAY_TABLES, REMOVED_CLIENT
+from seriatim.auth._credentials import KINDS
+from seriatim.cluster.settings.differences import kind_of, public, reasons, title
+from seriatim.cluster.settings.gateways.entries import NOT_SHARED
 from seriatim.cluster.settings.held import ACCESS_KINDS
-from seriatim.cluster.settings.planner import ABSENT, Baseline, Objection, Version
+from seriatim.cluster.settings.planner import ABSENT, COMMAND, Baseline, Objection, Version
 from seriatim.cluster.settings.reading import StoredBaseline
 from seriatim.cluster.settings.store import SettingsStore
 from seriatim.cluster.settings.table import Changes, Settings, SettingsNotHeld
@@ -16,14 +22,14 @@ from seriatim.venue.settings.declared import Declared
 from seriatim.venue.settings.former import LISTING_NOTE, former_listing
 from seriatim.venue.settings.listing_plan import HeldListing, ListingOutcome
 from seriatim.venue.settings.listing_steps import calendar_of
-from seriatim.venue.settings.single_node import NodeLog, start_baseline
+from seriatim.venue.settings.single_node import NodeLog, as_toml, start_baseline
 from seriatim.venue.settings.venue_log import VenueLog
 
 log = Log("seriatim.up")
 
 
 class FileSync:
-    """The venue file of one `seriatim up`, with its baselines in `store`. Hold `lock` for a whole reading."""
+    """The venue file of one `seriatim up`, with its baselines in `store`. Thread-safe."""
 
     def __init__(self, venue_log: VenueLog, store: SettingsStore, author: str, accepted: Declared) -> None:
         self.log, self.store, self._author, self.accepted = venue_log, store, author, accepted
@@ -32,7 +38,7 @@ class FileSync:
         self._listing_objections: dict[str, Objection] = {}
         self.is_held = True
         """False if the log's logic version had no settings, so that each process went by its file."""
-        self.lock = threading.Lock()
+        self._access_lock, self._listing_lock = threading.RLock(), threading.Lock()
 
     @property
     def objections(self) -> dict[str, Objection]:
@@ -54,12 +60,18 @@ class FileSync:
                 refusals = self._plan(file, self.log.listing()).refusals
         if refusals:
             raise ConfigError(reasons(refusals))
-        try:
-            self.apply_access(file, is_start=False)
-        except NoAnswer:
-            if self.access.current.has_edits(file.access):  # sinks and certificates need no leader
-                raise
-        self.accepted = file
+        with self._access_lock:
+            try:
+                self.apply_access(file, is_start=False)
+            except NoAnswer:
+                if self.access.current.has_edits(file.access):  # sinks and certificates need no leader
+                    raise
+            self.accepted = file
+
+    def start_access(self) -> None:
+        """Apply the access of the file with which the venue has started, or of a later one."""
+        with self._access_lock:
+            self.apply_access(self.accepted, is_start=True)
 
     def apply_access(self, file: Declared, *, is_start: bool) -> None:
         """Commit the users, API keys, FIX clients and options. Raises the errors of `Propose`."""
@@ -81,14 +93,19 @@ class FileSync:
 
     def apply_listing(self) -> None:
         """Send the accepted file's edits of the listing. After an error they are pending."""
-        file, applied = self.accepted, self._listing.current.applied
+        with self._listing_lock:
+            self._apply_listing(self.accepted)
+
+    def _apply_listing(self, file: Declared) -> None:
+        applied = self._listing.current.applied
         if not (file.listing or ("instrument" in file.kinds and self._listing.current.names)):
             self._listing_objections = {}
             if not isinstance(self.log, NodeLog):  # so that the tables of a later file are edits
                 self._listing.set(replace(self._listing.current, is_first=False))
             return
         try:
-            self._finish(self.log.change_listing(self._plan_to_send))
+            interrupted = {*self._listing.current.expected}
+            self._finish(file, self.log.change_listing(partial(self._plan_to_send, file, interrupted)))
         except (SeriatimError, OSError) as error:
             edited = (name for name, value in file.listing.items() if (applied.get(name, ABSENT).value or {}) != value)
             self._listing_objections = dict.fromkeys(edited, Objection("pending", str(error)))
@@ -96,36 +113,59 @@ class FileSync:
 
     def set_listing(self) -> None:
         """Set what the file says, as a venue does that has no other host. Only a cap may wait. Raises ConfigError."""
-        file = self.accepted.listing
+        file, replaced = self.accepted.listing, set[str]()
 
         def plan(held: HeldListing) -> ListingOutcome:
             outcome, values = held.plan(file, held.start_baseline(file), self._author), held.listed.values
             left = outcome.objections.items()
             if faults := {it: why for it, why in left if why.state != "pending" or "base" not in values.get(it, {})}:
                 raise ConfigError(reasons(faults))
+            replaced.update(it for it, each in held.log().items() if it in outcome.commands and each.author == COMMAND)
             # The rules of a time zone may have changed.
             calendars = {it: [*calendar_of(it, each).commands()] for it, each in file.items() if "timezone" in each}
             return outcome._replace(commands=calendars | outcome.commands)
 
         if self.accepted.kinds:
-            self._finish(self.log.change_listing(plan))
+            self._finish(self.accepted, self.log.change_listing(plan))
+        for name in sorted(replaced):
+            log.warning("the venue file replaces what a command has set", entry=title(name))
+
+    def generated(self, purpose: str, table: Mapping[str, Any]) -> Mapping[str, Any]:
+        """A generated file's table without the edits that the cluster has not applied, which a gateway would serve."""
+        if purpose not in KINDS:
+            return table
+        baseline, parent = self.access.current, GATEWAY_TABLES[purpose][0]
+        tables = dict(table.get(parent, {}))
+        for name in [each for each in tables if f"{KINDS[purpose]}/{each}" in baseline.waiting]:
+            given, applied = tables.pop(name), baseline.applied.get(f"{KINDS[purpose]}/{name}", ABSENT).value
+            if applied:
+                own = {it: each for it, each in given.items() if it.replace("-", "_") in NOT_SHARED}
+                tables[name] = own | as_toml(public(applied))
+            elif purpose == "fix":
+                tables[name] = REMOVED_CLIENT
+        return {**table, parent: tables}
 
     def _plan(self, file: Declared, held: HeldListing) -> ListingOutcome:
         if (digests := self.store.load(LISTING_NOTE)) is not None:
             self._listing.set(former_listing(digests, file.listing, held, self._listing.current))
-            self.store.delete(LISTING_NOTE)
+            if self._listing.is_stored:
+                self.store.delete(LISTING_NOTE)
         return held.plan(file.listing, self._listing.current, self._author)
 
-    def _plan_to_send(self, held: HeldListing) -> ListingOutcome:
-        if (outcome := self._plan(self.accepted, held)).commands:
+    def _plan_to_send(self, file: Declared, interrupted: set[str], held: HeldListing) -> ListingOutcome:
+        while interrupted:  # an operator may have halted it since, so only an operator resumes it
+            if held.listed.ids.get(name := interrupted.pop()) in held.listed.halted:
+                log.error("an interrupted change may have left a halt; see `seriatim admin halt`", entry=title(name))
+        if (outcome := self._plan(file, held)).commands:
             self._listing.set(self._listing.current.expecting(outcome.baseline))
         return outcome
 
-    def _finish(self, outcome: ListingOutcome) -> None:
+    def _finish(self, file: Declared, outcome: ListingOutcome) -> None:
         self._listing.set(outcome.baseline)
-        self._listing_objections, file = outcome.objections, self.accepted.listing
-        if any(kind_of(name) == "asset" for name in file):
-            for name in (it for it in outcome.commands if kind_of(it) == "instrument" and "base" not in file[it]):
+        self._listing_objections = outcome.objections
+        has_assets = any(kind_of(name) == "asset" for name in file.listing)
+        for name in (name for name in outcome.commands if kind_of(name) == "instrument"):
+            if has_assets and "base" not in file.listing[name]:
                 log.warning("an instrument has no base and quote, and so no funds check", entry=title(name))
 
 

@@ -69,12 +69,12 @@ class VenueLog(ABC):
     def change_listing(self, plan: Callable[[HeldListing], ListingOutcome]) -> ListingOutcome:
         """Plan, send the commands and record their revisions, while no other host does."""
         outcome = plan(self.listing())
-        if outcome.commands or outcome.objections:
+        if outcome.commands or outcome.changes or outcome.objections:
             with self._lease():
                 outcome = plan(self.listing("executed seq"))
                 if outcome.commands:
                     self.send(outcome.commands, self._await_lease)
-                    self._revisions(outcome.changes)
+                self._revisions(outcome.changes)
         return outcome
 
     def send(self, commands: Mapping[str, Sequence[Command]], renew: Callable[[], None] = lambda: None) -> None:

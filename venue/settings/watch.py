@@ -43,7 +43,9 @@ class FileWatch:
         self._path, self._sync, self._read, self._local, self._catch_up = path, sync, read, local, catch_up
         self.differences: list[Difference] = []
         self._file, self._faults = sync.accepted, list[Difference]()
-        self._stamps = self._inputs = object()
+        self._stamps: object = None
+        self._inputs: object = None
+        """Those of the last comparison, if that was complete."""
         self._requested = self._done = 0
         self._changed, self._is_stopping = threading.Condition(), False
         self._thread = threading.Thread(target=self._run, name="seriatim-settings", daemon=True)
@@ -54,11 +56,11 @@ class FileWatch:
         self._thread.start()
 
     def refresh(self, timeout_s: float) -> bool:
-        """Compare now. Return False if that takes longer."""
+        """Compare now. Return False if that takes longer, or fails."""
         with self._changed:
             request = self._requested = self._requested + 1
             self._changed.notify_all()
-            return self._changed.wait_for(lambda: self._done >= request, timeout_s)
+            return self._changed.wait_for(lambda: self._done >= request, timeout_s) and self._inputs is not None
 
     def stop(self, timeout_s: float) -> None:
         """End the thread."""
@@ -103,12 +105,13 @@ class FileWatch:
         (settings, seq), file, objections = self._local(), self._file, self._sync.objections
         if (inputs := (file, self._faults, settings.revision, seq, objections)) == self._inputs:
             return
+        self._inputs = None
         kinds = [kind for kind in ACCESS_KINDS if kind in file.kinds]
-        found = differences(file.access, settings, kinds) if settings.revision else []
+        found = differences(file.access, settings, kinds, file.omitted) if settings.revision else []
         try:
             if "instrument" in file.kinds and seq:
                 found += HeldListing(self._sync.log.listed(seq)).differences(file.listing)
-            self._inputs = inputs
+            self._inputs = inputs if seq or "instrument" not in file.kinds else None
         finally:
             self._publish(with_objections([*self._faults, *found], objections))
 

@@ -72,7 +72,7 @@ class UserFiles:
             with self._lock:
                 if self._keeper.current.revision:
                     self._commit(config, is_start=self._is_pending and not is_edited)
-        self._config = config
+                self._config = config
 
     def differences(self) -> list[Difference]:
         """Those between the files as last read and the log."""

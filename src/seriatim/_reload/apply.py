@@ -134,7 +134,7 @@ def _change_venue_file(change: Change, supervisor: LocalProcess) -> list[Outcome
             return [Outcome(str(file), "not found", f"there is no entry {change.name!r}")]
     changed = [Outcome(str(path), "changed") for path, content in writes.items() if content != _content(path)]
     write_files(file, writes)
-    return [*changed, reload_process(supervisor)]
+    return [*changed, reload_process(supervisor, "reload keys")]
 
 
 def reload_process(process: LocalProcess, request: str = "reload") -> Outcome:

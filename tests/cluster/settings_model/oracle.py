@@ -70,6 +70,8 @@ class FileHistory:
     """The fields that others have changed since an edit last brought this file level with the log."""
     dropped: set[str] = field(default_factory=set[str])
     """The secrets that the file has had and lost."""
+    strangers: set[str] = field(default_factory=set[str])
+    """The tables that were added, or whose entries this file has removed, and that have not been in effect since."""
 
     def added(self, file: Facts) -> Facts:
         return file - frozenset.intersection(*self.versions) | (self.open & file)
@@ -89,6 +91,7 @@ class Oracle:
         self._revoked: dict[str, bool] = {}
         """For each revoked secret, whether an edit has revoked it."""
         self._changed: dict[Request, set[Fact]] = {}
+        self._edited_options = set[str]()
         self._overlapping = set[Fact]()
         """The keys that `rotate --keep-old` has added."""
         self._unrecorded = set[Fact]()
@@ -103,8 +106,15 @@ class Oracle:
         gained, lost = after - before, before - after
         forbid("granted unasked", (it for it in gained if not any(self._may_grant(by, it) for by in requests)))
         forbid("lost unasked", (it for it in lost if not self._may_lose(requests, it, after)))
+        for request in (each for each in requests if each.action in READINGS):
+            history = self._files[request.host]
+            contested = {name for name, _ in history.contested}
+            self._contest(
+                history, (), {it for it in names_in(request.facts) if self._former_name(request, it) in contested}
+            )
         self._access = access
         self._known |= names_in(gained)
+        self._edited_options |= {name for name in names_in(gained | lost) if name.startswith("option")}
         self._with_orders -= {each.name for each in gained if each.field == "tick-size"}
         for request in (each for each in requests if each.action in READINGS):
             history = self._files[request.host]
@@ -156,8 +166,19 @@ class Oracle:
     def _tables(self, file: Facts) -> set[str]:
         return names_in(file) | {name for name in self._scenario.names if name.startswith("option")}
 
+    def _former_name(self, request: Request, name: str) -> str:
+        """The name of the API key that a reading renames to `name`, if any. The key keeps its scopes."""
+        if kind_of(name) != "api-key" or request.action not in READINGS:
+            return ""
+        own = secrets_in(select(request.facts, name))
+        return next((each.name for each in self._access.shared if each.value in own and each.name != name), "")
+
     def _may_grant(self, request: Request, fact: Fact) -> bool:
         history, is_revoked = self._files[request.host], fact.value in self._revoked
+        if fact.field == RIGHT and (former := self._former_name(request, fact.name)):
+            old = fact._replace(name=former)
+            is_added = fact in request.facts and (old in history.open or not all(old in it for it in history.versions))
+            return old in self._access.shared or is_added
         if fact not in request.facts or request.action == "edit":
             return False
         if request.action not in READINGS:
@@ -191,8 +212,10 @@ class Oracle:
         held, history = select(self._access.shared, name), self._files[request.host]
         if request.action in READINGS:
             removed = history.removed(request.facts)
-            if name in names_in(removed) - self._tables(request.facts):
+            if name in names_in(removed) - self._tables(request.facts) or self._former_name(request, name):
                 return held
+            if history.is_first and name.startswith("option") and name not in self._edited_options:
+                return held - request.facts
             gone = secrets_in(removed) - secrets_in(request.facts)
             is_new = name in names_in(request.facts) and not all(select(it, name) for it in history.versions)
             disabled = {Fact(name, RIGHT, "enabled")} - request.facts if is_new and not history.is_first else ()
@@ -257,6 +280,8 @@ class Oracle:
         history, file, state = self._files[request.host], request.facts, self._access.shared
         removed, regranted = history.owned - file, rival.facts if rival else frozenset[Fact]()
         deleted = {it for it in names_in(removed) - names_in(file) if kind_of(it) in CREDENTIALS}
+        namesakes = {name for name in deleted if self._is_namesake(history, name)}
+        removed, deleted = frozenset(it for it in removed if it.name not in namesakes), deleted - namesakes
         # A secret stays if its successor is invalid, or if a command has asked for both.
         spared = {it.name for it in file - state if it.field == SECRET and self._is_suspect(it, request)}
         spared |= names_in(self._overlapping & history.added(file) & state)
@@ -268,12 +293,23 @@ class Oracle:
         missing = (it for it in history.added(file) - state if it.name not in self._touched(rival))
         forbid("an uncontested edit is left", (it for it in missing if self._is_uncontested(request, it.name)))
 
+    def _is_namesake(self, history: FileHistory, name: str) -> bool:
+        """True for a table whose secret has not taken effect since it was added, and is not that of the log's entry."""
+        own = secrets_in(select(history.owned, name))
+        return name in history.strangers and own.isdisjoint(
+            [*secrets_in(select(self._access.shared, name)), *self._revoked]
+        )
+
     def _note_reading(self, request: Request, result: str, changed: set[Fact], rival: Request | None) -> None:
         history, file, state = self._files[request.host], request.facts, self._access.shared
         added, removed = history.added(file), history.removed(file)
         gone = secrets_in(removed) - secrets_in(file)
         history.overruled &= file
         history.had |= file
+        history.strangers |= names_in(file) - names_in(frozenset.intersection(*history.versions))
+        history.strangers |= names_in(changed) - names_in(state)
+        if result == DONE:
+            history.strangers &= names_in(file ^ state)
         raced, history.last_edited = self._touched(rival), names_in(added | removed)
         # A withdrawal that removes a whole entry is a change that this file has not made.
         self._contest(history, (), (names_in(changed) & names_in(file)) - names_in(state))

@@ -47,3 +47,10 @@ def test_deleting_a_key_revokes_it_under_another_name_that_the_file_also_has():
     cluster = cluster_of(table("api-key/a", "1", "read"))
     reload(cluster, 0, table("api-key/b", "1", "read"))
     assert not reload(cluster, 1, table("api-key/b", "2", "read"))
+
+
+def test_a_rename_in_a_stale_file_brings_back_no_scope():
+    cluster = cluster_of(table("api-key/a", "1", "read", "trade"))
+    reload(cluster, 0, table("api-key/a", "1", "read"))
+    for _ in range(2):
+        assert reload(cluster, 1, table("api-key/b", "1", "read", "trade")) == table("api-key/b", "1", "read")
