@@ -26,7 +26,7 @@ from seriatim.tools.options.connection import connection_config, connection_opti
 from seriatim.tools.options.param_types import NonEmptyPath, Number
 from seriatim.tools.options.service import service
 from seriatim.tools.options.shared import is_given, option
-from seriatim.venue.runtime.parent import SERVICE_PATH_VARIABLE
+from seriatim.venue.runtime.parent import add_service_path
 from seriatim.venue.runtime.readiness import notify_ready, notify_serving
 from seriatim.venue.runtime.signals import stop_signals
 from seriatim.venue.service_tables import SNAPSHOTS
@@ -115,7 +115,7 @@ def command(
         os.dup2(sys.stderr.fileno(), sys.stdout.fileno())
         sys.stdout = sys.stderr
     with _user_traceback():
-        sys.path[:0] = filter(None, os.environ.get(SERVICE_PATH_VARIABLE, "").split(os.pathsep))
+        add_service_path()
         service_class = load_class(target)
         store = SnapshotStore(snapshots, ServiceId(name or service_class.__name__, connection["user"]))
         if against is not None:

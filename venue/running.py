@@ -213,6 +213,8 @@ class RunningVenue:
         source, node = self._generated_from(), self.sync.log
         self.files.write(node.generated if isinstance(node, NodeLog) else self.sync.generated)
         self._written = source
+        if isinstance(node, NodeLog) and "users" in self.files.generated:
+            node.delete_unused_keys(self.files.paths["users"])
 
     def _reload_or_log(self, components: list[Component]) -> None:
         for refusal in self._reload_components(components):

@@ -1,6 +1,5 @@
 """Plans and supervises the copies of the services in a venue file."""
 
-import os
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass, field
@@ -43,7 +42,7 @@ class ServiceComponent(Component):
     @classmethod
     def add_to(cls, venue: SupervisedVenue, name: str, arguments: tuple[str, ...]) -> "ServiceComponent":
         """Add a copy to a venue. It finds modules in the working and the venue's directory. Its log is shown."""
-        path = os.pathsep.join((os.getcwd(), str(venue.folder.absolute())))
+        path = str(venue.folder.absolute())
         process = venue.add(name, SupervisedProcess(arguments, environment={SERVICE_PATH_VARIABLE: path}))
         component = cls(name, process, arguments[1], counts=Counts("supervisor", name, venue.aeron_dir))
         component.forward_log()

@@ -91,7 +91,7 @@ def kind_of(name: str) -> str:
 
 def title(name: str) -> str:
     """An entry's name in a message."""
-    return "the operator" if name == "user/" else name.replace("/", " ", 1)
+    return "the operator" if name == "user/" else " ".join(map(text_of, name.split("/", 1)))
 
 
 def public(value: Value) -> Value:
@@ -101,10 +101,16 @@ def public(value: Value) -> Value:
 
 
 def text_of(setting: Any) -> str:
-    """A field as text."""
+    """A name or a field as text, with control characters escaped."""
     if isinstance(setting, list):
         return ",".join(map(text_of, setting))
-    return "unset" if setting is None else setting if isinstance(setting, str) else json.dumps(setting)
+    return (
+        "unset"
+        if setting is None
+        else setting
+        if isinstance(setting, str) and setting.isprintable()
+        else json.dumps(setting)
+    )
 
 
 def _detail(name: str, own: Any, held: Any) -> str:

@@ -197,6 +197,15 @@ def differing_fields(one: Value | None, other: Value | None) -> list[str]:
     return [name for name in one | other if one.get(name) != other.get(name)]
 
 
+def grants(name: str, value: Value, held: Value) -> bool:
+    """True if a field of `value` may give access that `held` lacks."""
+    if name in RIGHTS:
+        return not {*value.get(name, ())} <= {*held.get(name, ())}
+    if name in RESTRICTIONS:
+        return name in held and name not in value
+    return name in ("user", "accounts", "self-trade-groups") and value.get(name) != held.get(name)
+
+
 def without_defaults(fields: Mapping[str, Any]) -> Value:
     """The value for fields whose defaults are empty, zero or false."""
     return {name: each for name, each in fields.items() if each or name == SECRETS}

@@ -6,7 +6,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple, Self
 
-from seriatim.cluster.settings.differences import LOCAL, kind_of, reasons, title
+from seriatim.cluster.settings.differences import LOCAL, kind_of, public, reasons, title
 from seriatim.cluster.settings.gateways import entries as gateways
 from seriatim.cluster.settings.gateways.local import LocalCredentials
 from seriatim.cluster.settings.held import GATEWAY_KINDS, OPERATOR_ENTRY, held_entries, held_entry
@@ -21,9 +21,10 @@ from seriatim.cluster.settings.planner import (
     Value,
     Version,
     Writes,
+    grants,
     plan,
 )
-from seriatim.cluster.settings.revisions import revised
+from seriatim.cluster.settings.revisions import last_settings, revised
 from seriatim.cluster.settings.table import Changes, Settings
 from seriatim.cluster.settings.users import entries as users
 from seriatim.config import NodeConfig
@@ -35,6 +36,7 @@ REVOKED = Objection(
     "secret with the `add` or `rotate` of `seriatim admin`",
 )
 RETIRING = Objection("invalid", "its key is retiring, so the key file seems to be an old copy; give it the new key")
+WIDENED = Objection("conflict", "it had other rights when it was removed; give its table those, and reload")
 
 
 class Outcome(NamedTuple):
@@ -96,7 +98,8 @@ class Proposal:
         writes = writes | {kept[it]: None for it in lost & revoked if kept.get(it) in writes}  # it was renamed
         changes = self._changes(settings, writes, revoked, local)
         next_baseline = planned.baseline(self._log(settings.changed(changes), local))
-        dropped = sorted({*baseline.dropped, *had} - has.keys())
+        listed = (it for it, name in has.items() if planned.objections.get(name) != WIDENED)
+        dropped = sorted({*baseline.dropped, *had}.difference(listed))
         return Outcome(changes, replace(next_baseline, dropped=dropped), list(writes), planned.objections)
 
     @property
@@ -144,6 +147,9 @@ class Proposal:
         wanted = _revocations(writes.items())
         if revived := [name for each, name in wanted.items() if self._is_revoked(settings, each, name)]:
             return dict.fromkeys(revived, REVOKED)
+        restored = (name for each, name in wanted.items() if self.baseline and each in settings.entries)
+        if widened := [name for name in restored if _widens(writes[name] or {}, last_settings(settings, name))]:
+            return dict.fromkeys(widened, WIDENED)
         if undone := [name for name, value in writes.items() if self._undoes_rotation(settings, name, value)]:
             return dict.fromkeys(undone, RETIRING)
         shared = {name: value for name, value in writes.items() if name not in local}
@@ -171,7 +177,8 @@ class Proposal:
             old, new = held_entry(before, name), held_entry(after, name).value
             was_shared = old.value is not None and LOCAL not in old.value and old.value != new
             if was_shared or (name in writes and name not in local.names):
-                changes[f"revision/{name}"] = [self.author, revised(old, new, self.author).revisions]
+                last = [public(old.value)] if new is None and old.value and LOCAL not in old.value else []
+                changes[f"revision/{name}"] = [self.author, revised(old, new, self.author).revisions, *last]
         return before.differing(changes)
 
 
@@ -182,6 +189,10 @@ def revocation(name: str, secret: str) -> str:
 
 def _revocations(values: Iterable[tuple[str, Value | None]]) -> dict[str, str]:
     return {revocation(name, each): name for name, value in values for each in (value or {}).get(SECRETS, ())}
+
+
+def _widens(value: Value, last: Value | None) -> bool:
+    return last is not None and any(grants(name, value, last) for name in public(value | last))
 
 
 def _renamed(writes: Writes, baseline: Baseline, log: Log, local: Collection[str]) -> Writes:

@@ -1,4 +1,5 @@
-"""The entries `revision/NAME`: the author of the last change of the entry NAME, and the revision of each field.
+"""The entries `revision/NAME`: the author of the last change of the entry NAME, and the revision of each field. A
+removed credential also has its last settings there.
 
 They stand beside the entries, so that a member of release 0.4.0 can share the log. Its changes show only in the values.
 """
@@ -9,8 +10,13 @@ from seriatim.cluster.settings.table import Settings
 
 def version_of(settings: Settings, name: str, value: Value | None) -> Version:
     """An entry's value with its revisions."""
-    author, revisions = settings.entries.get(f"revision/{name}", ("", {}))
+    author, revisions, *_ = settings.entries.get(f"revision/{name}", ("", {}))
     return Version(value, revisions, author)
+
+
+def last_settings(settings: Settings, name: str) -> Value | None:
+    """The fields that a removed credential had, without its secrets."""
+    return next(iter(settings.entries.get(f"revision/{name}", ())[2:]), None)
 
 
 def revision_of(version: Version) -> int:

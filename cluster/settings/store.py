@@ -79,6 +79,13 @@ class SettingsStore:
         except (OSError, ValueError, LookupError, TypeError):
             return None
 
+    def check_intact(self, name: str, consequence: str) -> None:
+        """Raise ConfigError if a file exists, but is damaged."""
+        if self._path(name).exists() and self.load(name) is None:
+            raise ConfigError(
+                f"{self._path(name)} cannot be read. Stop the venue, and restore or delete it: {consequence}"
+            )
+
     def save(self, name: str, value: Any) -> None:
         """Write a file that only this system account can read."""
         if not self.folder.exists():
@@ -103,9 +110,7 @@ def venue_store(folder: Path) -> SettingsStore:
 
 def read_single_node(store: SettingsStore) -> Settings:
     """A single node's settings. Raises ConfigError if they are damaged, because no peer has a copy."""
-    if not (settings := store.read()).revision and (file := store.folder / "current.json").exists():
-        raise ConfigError(
-            f"{file} cannot be read. Restore it, or delete {store.folder}: then only the venue file counts, so first "
-            "remove from it what commands have revoked"
-        )
-    return settings if settings.revision else Settings(1)
+    settings = store.read() if (store.folder / "current.json").exists() else Settings(1)
+    if not settings.revision:
+        store.check_intact("current", "then only the venue file counts, so first remove what commands have revoked")
+    return settings

@@ -167,6 +167,16 @@ def test_a_files_revocation_is_undone_only_by_a_reload_of_that_file(held: Cluste
     held.check()
 
 
+def test_undoing_a_deletion_returns_no_role_that_a_command_had_withdrawn(held: Cluster):
+    held.read(1, ann="a1", roles=Roles.TRADE | Roles.ADMINISTER)
+    held.command("change", "ann")
+    held.read(1)
+    assert held.read(1, is_reload=True, ann="a1", roles=Roles.TRADE | Roles.ADMINISTER) == {"ann": "conflict"}
+    held.check()
+    held.read(1, is_reload=True, ann="a1")
+    held.check(ann="a1")
+
+
 def test_an_invalid_entry_refuses_a_reload_but_blocks_nothing_once_a_start_has_left_it(held: Cluster):
     held.command("add", "bob", "b1")
     with pytest.raises(ConfigError, match="same key"):

@@ -1,5 +1,6 @@
 """Reaches the settings of the single node on this machine, through its processes."""
 
+import re
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
@@ -8,7 +9,7 @@ from seriatim._reload.change import Change, UnknownName
 from seriatim._transport.control import LocalProcess
 from seriatim.auth._credentials import client_fingerprint
 from seriatim.cluster.settings.commands import TARGETS, entry_name, plan_command
-from seriatim.cluster.settings.differences import kind_of
+from seriatim.cluster.settings.differences import kind_of, title
 from seriatim.cluster.settings.planner import SECRETS, Value, differing_fields
 from seriatim.cluster.settings.store import is_generated, venue_store
 from seriatim.cluster.settings.table import Changes, Settings
@@ -31,7 +32,11 @@ class LocalNode:
             )
         operator = ClientConfig(aeron_dir=aeron_dir, key_file=key_file or node.files.get("key"))
         file = self._supervisor and Path(self._supervisor.files["venue"])
-        store = venue_store(file.parent) if file and file.exists() else None
+        store = (
+            venue_store(file.parent)
+            if file and (file.exists() or any(stores(processes, it) for it in TARGETS.values()))
+            else None
+        )
         self.log = NodeLog(lambda: operator, Path(node.files["journal"]), store)
 
     def read_own_entries(self) -> None:
@@ -69,9 +74,12 @@ class LocalNode:
         if self._supervisor and self.log.store:
             yield reload_process(self._supervisor, "follow")
 
-    def check_editable(self, names: Sequence[str]) -> None:
+    def check_editable(self, names: Sequence[str], file: Declared) -> None:
         """Raise ConfigError unless each of these entries is stored, or in a file."""
-        for kind in {kind_of(name) for name in names if not self.stores(name)}:
+        for name in (name for name in names if not self.stores(name)):
+            kind, secrets = kind_of(name), file.access[name].get(SECRETS, ())
+            if kind == "user" and not all(re.fullmatch(b"[ -~]+", bytes.fromhex(each)) for each in secrets):
+                raise ConfigError(f"the key of {title(name)} is not text; list it in the node's users file, and reload")
             if kind == "option":
                 raise ConfigError("a single node takes listed-users-only and session-expiry at its start; restart it")
             if not any(TARGETS[kind] in each.files for each in self._processes):

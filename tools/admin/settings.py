@@ -109,7 +109,7 @@ def show(*, as_json: bool, **options: Any) -> None:
         return click.echo(json.dumps({"entries": entries}))
     for row in entries:
         notes = [f"revision {row['revision']}, by {row['author']}"] if row["revision"] else []
-        notes += [f"only at {row['only_at']}"] if row["only_at"] else []
+        notes += [f"only at {text_of(row['only_at'])}"] if row["only_at"] else []
         click.echo(title(f"{row['kind']}/{row['name']}") + (f" ({'; '.join(notes)})" if notes else ""))
         for name, setting in row["settings"].items():
             click.echo(f"  {name}: {text_of(setting)}")
@@ -179,7 +179,7 @@ def _apply_access(venue: Target, file: Declared, path: Path) -> tuple[list[str],
     written = venue.log.propose(proposal, is_trial=node is not None).written
     if node is None:
         return written, []
-    node.check_editable(written)
+    node.check_editable(written, file)
     if stored := {name: value for name, value in entries.items() if node.stores(name)}:
         node.log.add_passwords(file.passwords)
         node.log.propose(replace(proposal, entries=stored), is_trial=False)

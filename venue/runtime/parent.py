@@ -3,13 +3,23 @@
 import ctypes
 import os
 import signal
+import sys
 from collections.abc import Container
 from contextlib import suppress
 
 PR_SET_PDEATHSIG = 1
 """The prctl(2) option that sets the signal which a process receives when its parent dies."""
 SERVICE_PATH_VARIABLE = "SERIATIM_SERVICE_PATH"
-"""The directories of a service's modules, from `seriatim up`. In PYTHONPATH they could shadow Seriatim's imports."""
+"""The venue's directory, for a service of `seriatim up`. In PYTHONPATH it could shadow Seriatim's imports."""
+
+
+def add_service_path() -> None:
+    """Let a service of `seriatim up` import from the working and the venue's directory, and its children too."""
+    if folder := os.environ.get(SERVICE_PATH_VARIABLE):
+        sys.path.insert(0, folder)
+        with suppress(OSError):  # it may have been deleted
+            sys.path.insert(0, os.getcwd())
+        os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, (folder, os.environ.get("PYTHONPATH"))))
 
 
 def die_with_parent(parent_pid: int) -> None:

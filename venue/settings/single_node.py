@@ -21,19 +21,17 @@ from seriatim.cluster.settings.held import OPERATOR_ENTRY, held_entries
 from seriatim.cluster.settings.planner import (
     APPLY,
     COMMAND,
-    RESTRICTIONS,
-    RIGHTS,
     SECRETS,
     Baseline,
     Value,
     Version,
     differing_fields,
+    grants,
     without_defaults,
 )
 from seriatim.cluster.settings.proposal import Proposal
 from seriatim.cluster.settings.store import SettingsStore, read_single_node
 from seriatim.cluster.settings.table import Plan, Settings
-from seriatim.cluster.settings.users.entries import OWNED
 from seriatim.config import ClientConfig
 from seriatim.errors import NoAnswer
 from seriatim.gateways.fix.cluster_clients import consistent
@@ -96,6 +94,13 @@ class NodeLog(VenueLog):
             return {**table, "key": {name: {"hash": each.secret, **as_toml(each.table or {})} for name, each in keys}}
         return {**table, "client": _clients(settings, table.get("client", {}))} if purpose == "fix" else table
 
+    def delete_unused_keys(self, users_file: Path) -> None:
+        """Delete the copies of keys that the generated file does not name."""
+        text = users_file.read_text()
+        for path in self.store.folder.glob("*.key*") if self.store else ():
+            if path.name.partition(".")[0] not in text:
+                path.unlink()
+
     def _complete(self, stored: Settings) -> Settings:
         key = self.operator().key
         own = Proposal({OPERATOR_ENTRY: {SECRETS: [key.hex()] if key else []}, **self.own}, APPLY, is_start=True)
@@ -110,14 +115,10 @@ class NodeLog(VenueLog):
             if value:
                 file = self.store.folder / f"{hashlib.sha256(str(value[SECRETS]).encode()).hexdigest()[:32]}.key"
                 for path, key in zip((file, retiring_file(file)), value[SECRETS], strict=False):
-                    if not path.exists():
-                        write_file(path, bytes.fromhex(key) + b"\n", SECRET)
+                    if not path.exists() or path.read_bytes().hex() != key:
+                        write_file(path, bytes.fromhex(key), SECRET)
                 fields = {it: each for it, each in value.items() if it != SECRETS}
                 tables[name.removeprefix("user/")] = {"key-file": f"{file.parent.name}/{file.name}", **fields}
-        used = {Path(table["key-file"]).stem for table in tables.values()}
-        for path in self.store.folder.glob("*.key*"):
-            if path.name.partition(".")[0] not in used:
-                path.unlink()
         return tables
 
 
@@ -127,16 +128,14 @@ def start_baseline(file: Mapping[str, Value], baseline: Baseline, settings: Sett
     for name, (held, revisions, _) in held_entries(settings).items():
         is_same = held and name in file and held[SECRETS][0] == file[name][SECRETS][0]
         if held and is_same and name in applied and (base := applied[name].value):
-            forced = [each for each in differing_fields(held, file[name]) if not _grants(each, file[name], held)]
+            forced = [
+                each
+                for each in differing_fields(held, file[name])
+                if each != SECRETS and not grants(each, file[name], held)
+            ]
             value = without_defaults(base | {each: held.get(each) for each in forced})
             applied[name] = Version(value, {**applied[name].revisions, **{it: revisions.get(it, 0) for it in forced}})
     return replace(baseline, applied=applied)
-
-
-def _grants(name: str, value: Value, held: Value) -> bool:
-    if name in RIGHTS:
-        return name == SECRETS or not {*value.get(name, ())} <= {*held.get(name, ())}
-    return name in ("user", *OWNED) or (name in RESTRICTIONS and name in held)
 
 
 def as_toml(fields: Mapping[str, Any]) -> dict[str, Any]:

@@ -12,7 +12,7 @@ from seriatim._reload.change import GATEWAY_TABLES, REMOVED_CLIENT
 from seriatim.auth._credentials import KINDS
 from seriatim.cluster.settings.differences import kind_of, public, reasons, title
 from seriatim.cluster.settings.gateways.entries import NOT_SHARED
-from seriatim.cluster.settings.held import ACCESS_KINDS
+from seriatim.cluster.settings.held import ACCESS_KINDS, held_entries
 from seriatim.cluster.settings.planner import ABSENT, COMMAND, Baseline, Objection, Version
 from seriatim.cluster.settings.reading import StoredBaseline
 from seriatim.cluster.settings.store import SettingsStore
@@ -34,6 +34,8 @@ class FileSync:
     def __init__(self, venue_log: VenueLog, store: SettingsStore, author: str, accepted: Declared) -> None:
         self.log, self.store, self._author, self.accepted = venue_log, store, author, accepted
         self.access, self._listing = StoredBaseline(store, "venue-access"), StoredBaseline(store, "venue-listing")
+        if not self.access.is_stored:
+            store.check_intact("venue-access", "deleted tables then revoke nothing, so check `admin settings diff`")
         self._access_objections: dict[str, Objection] = {}
         self._listing_objections: dict[str, Objection] = {}
         self.is_held = True
@@ -78,8 +80,11 @@ class FileSync:
         if not file.kinds:
             return
         self.access.set(self.access.current.only(lambda name: kind_of(name) in file.kinds))
+        if isinstance(node := self.log, NodeLog):  # if its settings were lost, the file's entries are new again
+            known = held_entries(node.stored()).keys() | self.access.current.waiting
+            self.access.set(self.access.current.only(known.__contains__))
         proposal = self.access.proposal(file.access, self._author, file.secrets, is_start=is_start)
-        if isinstance(node := self.log, NodeLog):
+        if isinstance(node, NodeLog):
             node.add_passwords(file.passwords)
             if is_start:
                 settings = node.update(lambda _: _other_kinds(node.stored(), file))

@@ -177,6 +177,6 @@ def _is_gateway(caller: Caller) -> bool:
 def _checked(listed: dict[str, Any]) -> dict[str, str]:
     """A malformed fingerprint in the log would stop every member, or name a user's key."""
     pattern = f"[0-9a-f]{{{2 * FINGERPRINT_BYTES}}}"
-    if not all(name.isprintable() and re.fullmatch(pattern, str(each)) for name, each in listed.items()):
-        raise ConfigError("a name has control characters, or its fingerprint is malformed")
+    if not all(re.fullmatch(pattern, str(each)) for each in listed.values()):
+        raise ConfigError("a fingerprint is malformed")
     return {name: str(each) for name, each in listed.items()}

@@ -22,7 +22,10 @@ def follow_operator_key(keeper: SettingsKeeper, file: Path, aeron_dir: str) -> N
             return
         own, keys = read_key(file).hex(), settings.entries[f"user/{OPERATOR}"]["keys"]
         if keys and (own in keys[1:] or revocation(OPERATOR, own) in settings.entries):
-            current, retiring, *_ = *(bytes.fromhex(key) + b"\n" for key in keys), None
+            current, retiring, *_ = (
+                *(key if key.endswith(b"\r") else key + b"\n" for key in map(bytes.fromhex, keys)),
+                None,
+            )
             write_files(file, {retiring_file(file): retiring, file: current})
             log.info("the operator's key was rotated", file=str(file))
             reload_processes(aeron_dir, keeper.cluster.file)

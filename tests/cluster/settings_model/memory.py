@@ -112,6 +112,9 @@ class MemoryStore:
     def load(self, name: str) -> Any:
         return json.loads(self._notes[name]) if name in self._notes else None
 
+    def check_intact(self, *_: str) -> None:
+        pass
+
     def save(self, name: str, value: Any) -> None:
         self._log.point(False)
         self._notes[name] = json.dumps(value)

@@ -70,6 +70,8 @@ class FileHistory:
     """The fields that others have changed since an edit last brought this file level with the log."""
     dropped: set[str] = field(default_factory=set[str])
     """The secrets that the file has had and lost."""
+    renamed: set[str] = field(default_factory=set[str])
+    """The new names of API keys that others had changed, since the last finished reading."""
     strangers: set[str] = field(default_factory=set[str])
     """The tables that were added, or whose entries this file has removed, and that have not been in effect since."""
 
@@ -109,9 +111,10 @@ class Oracle:
         for request in (each for each in requests if each.action in READINGS):
             history = self._files[request.host]
             contested = {name for name, _ in history.contested}
-            self._contest(
-                history, (), {it for it in names_in(request.facts) if self._former_name(request, it) in contested}
-            )
+            renamed = {name for name in names_in(request.facts) if self._former_name(request, name) in contested}
+            history.renamed |= renamed
+            for each in self._files:
+                self._contest(each, (), renamed)
         self._access = access
         self._known |= names_in(gained)
         self._edited_options |= {name for name in names_in(gained | lost) if name.startswith("option")}
@@ -179,10 +182,8 @@ class Oracle:
             old = fact._replace(name=former)
             is_added = fact in request.facts and (old in history.open or not all(old in it for it in history.versions))
             return old in self._access.shared or is_added
-        if fact not in request.facts or request.action == "edit":
-            return False
-        if request.action not in READINGS:
-            return bool(request.name) or not is_revoked
+        if fact not in request.facts or request.action not in READINGS:
+            return fact in request.facts and request.action != "edit" and (bool(request.name) or not is_revoked)
         if history.is_first and len(history.versions) == 1:
             return not is_revoked and (fact.name not in self._known or fact.name.startswith("option"))
         if is_revoked and not (
@@ -285,6 +286,9 @@ class Oracle:
         # A secret stays if its successor is invalid, or if a command has asked for both.
         spared = {it.name for it in file - state if it.field == SECRET and self._is_suspect(it, request)}
         spared |= names_in(self._overlapping & history.added(file) & state)
+        removed -= {it for it in removed if it.field == RIGHT and it.name in history.renamed - deleted}
+        if request.action == "start" or history.spared:  # the key file may be from before an overlap
+            spared |= {it.name for it in file & state if it.field == SECRET and len(select(state, it.name, SECRET)) > 1}
         removed -= {it for it in removed if it.field == SECRET and it.name in spared}
         removed -= {it._replace(value="read") for it in state if it.value == "trade"}  # which implies it
         gone = secrets_in(removed) - secrets_in(file)
@@ -328,7 +332,7 @@ class Oracle:
             unsettled = names_in(file ^ state) | raced | names_in(history.open)
             history.contested -= {each[:2] for each in added | removed if each.name not in unsettled}
         history.spared = frozenset(each for each in removed & state if each.field == SECRET)
-        waiting = names_in(added - state)
+        waiting, history.renamed = names_in(added - state), set()
         history.open = frozenset(each for each in added if each.name in waiting)
         history.versions, history.owned, history.withdrawing, history.is_first = [file], file, frozenset(), False
 

@@ -1,0 +1,75 @@
+"""The files that a start generates from a venue file and the stored settings."""
+
+import tomllib
+from pathlib import Path
+
+import pytest
+
+from seriatim._reload.change import Change
+from seriatim.auth.users import read_users
+from seriatim.cluster.settings.commands import plan_command
+from seriatim.cluster.settings.planner import Baseline, Version
+from seriatim.errors import ConfigError
+from seriatim.gateways.http.keys import hash_of
+from seriatim.schemas import Roles
+from seriatim.tools.up import compose
+from seriatim.venue.running import RunningVenue
+
+KEY = b"a binary key \xff\r"
+FILE = f"""
+user.ann = {{ key-file = "ann.key", roles = ["trade"], accounts = [1, 7] }}
+http.key.bot = {{ hash = "{hash_of("old")}", user = "ann" }}
+"""
+
+
+@pytest.fixture(autouse=True)
+def in_venue(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.chdir(tmp_path)
+    Path("ann.key").touch(0o600)
+    Path("ann.key").write_bytes(KEY)
+    Path("venue.toml").write_text(FILE)
+
+
+def start(*commands: Change) -> RunningVenue:
+    venue = compose(Path.cwd(), str(Path.cwd() / "driver"), (None, None), (None, None))
+    for change in commands:
+        venue.sync.log.update(lambda settings, change=change: plan_command(change, settings))
+    return venue
+
+
+def test_a_start_takes_back_what_a_command_has_granted_and_returns_nothing():
+    start(
+        Change("change", "users", "ann", table={"roles": ["trade", "administer"], "accounts": [1]}),
+        Change("remove", "http", "bot"),
+        Change("add", "http", "bot", hash_of("new"), {"user": "bob"}),
+    )
+    paths = start().files.paths
+    (ann,), bot = read_users(paths["users"]), tomllib.loads(paths["http"].read_text())["key"]["bot"]
+    assert (ann.roles, list(ann.accounts), bot["hash"], bot["user"]) == (Roles.TRADE, [1], hash_of("new"), "bob")
+
+
+@pytest.mark.parametrize("name", ["current.json", "venue-access.json", "*.key"])
+def test_a_damaged_file_is_named_or_repaired_and_locks_nobody_out(name: str):
+    (file,) = start().sync.store.folder.glob(name)
+    file.write_bytes(file.read_bytes()[:9])
+    if file.suffix == ".json":
+        with pytest.raises(ConfigError, match=name):
+            start()
+        file.unlink()
+    assert [user.key for user in read_users(start().files.paths["users"])] == [KEY]
+
+
+def test_a_clusters_gateway_gets_no_edit_that_was_left():
+    sync, table = start().sync, {"password": "p", "drop-copy-of": ["BIG"]}
+    applied = {"fix-client/OLD": Version({"secrets": ["1"], "user": "ann"})}
+    sync.access.set(Baseline(applied, {"fix-client/OLD": {}, "fix-client/NEW": {}}))
+    clients = sync.generated("fix", {"client": dict.fromkeys(("OLD", "NEW", "FINE"), table)})["client"]
+    assert clients == {"OLD": {"password": "p", "user": "ann"}, "NEW": {"disabled": True}, "FINE": table}
+
+
+def test_a_comparison_that_lacks_the_listing_is_not_current():
+    (watch := start().watch).start()
+    try:
+        assert not watch.refresh(60)
+    finally:
+        watch.stop(60)
