@@ -28,6 +28,8 @@ RIGHTS = *REQUIRED_RIGHTS, "drop-copy-of"
 """Lists from which an edit withdraws access by removing an item."""
 RESTRICTIONS = "disabled", "read-only", "listed-users-only"
 """Flags with which an edit withdraws access by setting them."""
+REMOVAL = "removal"
+"""Among an entry's revisions: that of its last removal, which counts for the fields that it has never had."""
 COMMAND, APPLY = "a command", "settings apply"
 """The authors other than files."""
 
@@ -43,7 +45,7 @@ class Version(NamedTuple):
 
     def state_of(self, name: str) -> tuple[Any, int]:
         """A field's value and revision."""
-        return (self.value or {}).get(name), self.revisions.get(name, 0)
+        return (self.value or {}).get(name), self.revisions.get(name) or self.revisions.get(REMOVAL, 0)
 
 
 class Objection(NamedTuple):
@@ -254,6 +256,8 @@ class _Merge(NamedTuple):
         changed: Value = {it: True for it in RESTRICTIONS if it in new and any(it not in old for old in self.listed)}
         for name in filter(held.__contains__, RIGHTS):
             had, has = {item for old in self.listed for item in old.get(name, ())}, new.get(name, [])
+            if name == SECRETS and had != {*has}:  # also one that has stayed for want of a valid successor
+                had.update((self.base or ABSENT).state_of(name)[0] or ())
             kept = [item for item in held[name] if item in has or item not in had]
             if name == SECRETS:
                 joins_overlap = has == held[name][:1] and had.isdisjoint(has)  # which the old key is to outlast
@@ -286,7 +290,7 @@ class _Merge(NamedTuple):
         settled = [name for name in (*edited, *written) if self.new.get(name) == now.get(name)]
         settled += filter(self._is_unchanged, written)
         value = _with(base.value or {}, {name: now.get(name) for name in settled}) if is_waiting else self.new
-        return Version(value, {**base.revisions, **{name: after.revisions.get(name, 0) for name in settled}})
+        return Version(value, {**base.revisions, **{name: after.state_of(name)[1] for name in settled}})
 
 
 def _only_withdraws(name: str, new: Value, old: Value | None, result: Value) -> bool:

@@ -30,6 +30,8 @@ from seriatim.cluster.settings.users import entries as users
 from seriatim.config import NodeConfig
 from seriatim.errors import ConfigError
 
+NAMESAKE = "namesake"
+"""Marks the revocation of a secret that a file gave to a name which had another."""
 REVOKED = Objection(
     "invalid",
     "its secret was revoked, so the file seems to be an old copy; use a new secret, delete the table, or restore that "
@@ -81,7 +83,8 @@ class Proposal:
         local = LocalCredentials(self.entries, self.baseline, settings, is_own_file=self.gateway_user is not None)
         log = self._log(settings, local) if held is None else held
         baseline = self._baseline(settings, log) or Baseline.of(log, self.entries if held is None else held)
-        had = _revocations((name, each) for name in baseline.names for each in baseline.listed(name))
+        read = self.baseline or baseline
+        had = _revocations((name, each) for name in read.names for each in read.listed(name))
         has = _revocations(self.entries.items())
         unknown = local.names.intersection(self.entries).difference(log)  # their gateway serves them, so add them
         baseline = replace(baseline, applied={it: each for it, each in baseline.applied.items() if it not in unknown})
@@ -96,7 +99,11 @@ class Proposal:
         lost = {it for it, name in (*had.items(), *replaced.items()) if it not in has and kept.get(it) != name}
         revoked = lost.union(local.displaced(settings)).difference(self.protected)
         writes = writes | {kept[it]: None for it in lost & revoked if kept.get(it) in writes}  # it was renamed
-        changes = self._changes(settings, writes, revoked, local)
+        unused = _revocations(
+            (name, each) for name in read.waiting.keys() - baseline.waiting for each in read.listed(name)
+        )
+        revokers = {each: settings.entries.get(each, NAMESAKE if each in unused else self._revoker) for each in revoked}
+        changes = self._changes(settings, writes, revokers, local)
         next_baseline = planned.baseline(self._log(settings.changed(changes), local))
         listed = (it for it, name in has.items() if planned.objections.get(name) != WIDENED)
         dropped = sorted({*baseline.dropped, *had}.difference(listed))
@@ -122,7 +129,7 @@ class Proposal:
             """True if the file never had the log's entry of this name, so deleting its table withdraws nothing."""
             own = _revocations((name, each) for each in baseline.listed(name))
             held = _revocations([(name, log.get(name, ABSENT).value)])
-            is_known = any(each in held or each in settings.entries for each in own)
+            is_known = any(each in held or settings.entries.get(each, NAMESAKE) != NAMESAKE for each in own)
             return bool(held) and not is_known and baseline.applied.get(name, ABSENT).value is None
 
         namesakes = {*filter(is_namesake, baseline.waiting.keys() - self.entries.keys())}
@@ -141,7 +148,8 @@ class Proposal:
         if self.author == COMMAND or not (revoker := settings.entries.get(revocation)):
             return False
         is_own = revoker == self._revoker and revocation in self.restorable
-        return not is_own or held_entry(settings, name).author == COMMAND
+        is_renamed = kind_of(name) == "api-key" and name not in settings.entries
+        return is_renamed or not is_own or held_entry(settings, name).author == COMMAND
 
     def _check(self, settings: Settings, local: Collection[str], writes: Writes) -> dict[str, Objection]:
         wanted = _revocations(writes.items())
@@ -156,9 +164,8 @@ class Proposal:
         errors = *_user_errors(settings, writes), *_duplicate_keys(settings, shared, writes)
         return {name: Objection("invalid", reason) for name, reason in errors}
 
-    def _changes(self, before: Settings, writes: Writes, revoked: Collection[str], local: LocalCredentials) -> Changes:
-        changes: Changes = {each: before.entries.get(each, self._revoker) for each in revoked}
-        changes |= gateways.revoke(before, {each.removeprefix("revoked/") for each in revoked})
+    def _changes(self, before: Settings, writes: Writes, revoked: Changes, local: LocalCredentials) -> Changes:
+        changes = revoked | gateways.revoke(before, {each.removeprefix("revoked/") for each in revoked})
         settings = before.changed(changes)
         changes |= dict.fromkeys(_revocations(writes.items()))
         for name, value in writes.items():

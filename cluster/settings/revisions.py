@@ -4,7 +4,7 @@ removed credential also has its last settings there.
 They stand beside the entries, so that a member of release 0.4.0 can share the log. Its changes show only in the values.
 """
 
-from seriatim.cluster.settings.planner import SECRETS, Value, Version, differing_fields
+from seriatim.cluster.settings.planner import REMOVAL, Value, Version, differing_fields
 from seriatim.cluster.settings.table import Settings
 
 
@@ -26,5 +26,5 @@ def revision_of(version: Version) -> int:
 
 def revised(old: Version, new: Value | None, author: str) -> Version:
     """An entry after a change. A removal changes every field."""
-    changed = [*differing_fields(old.value, new), *(old.revisions if new is None else ())] or [SECRETS]
+    changed = [*differing_fields(old.value, new), *([*old.revisions, REMOVAL] if new is None else ())]
     return Version(new, {**old.revisions, **dict.fromkeys(changed, revision_of(old) + 1)}, author)

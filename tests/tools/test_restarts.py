@@ -39,7 +39,9 @@ def test_a_service_finds_its_modules_which_shadow_none_of_ours(
     for directory in (tmp_path, folder):
         (directory / "signal.py").write_text(SHADOW)
     Path("helper.py").write_text("WORD = 'found'")
-    (folder / "mine.py").write_text("import helper\nraise KeyError(helper.WORD)")
+    (folder / "mine.py").write_text(
+        f"import helper, os\nassert {str(folder)!r} in os.environ['PYTHONPATH']\nraise KeyError(helper.WORD)"
+    )
     copy = ServiceComponent.add_to(SupervisedVenue(folder, str(tmp_path / "driver")), "copy", ("service", target))
     try:
         copy.supervised.spawn()

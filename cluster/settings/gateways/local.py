@@ -27,11 +27,15 @@ class LocalCredentials:
         entries = [entry_of(settings, name) for name in settings.entries if names and kind_of(name) in GATEWAY_KINDS]
         self._is_local = {each: entry.table is None for entry in entries for each in entry.fingerprints}
         """By valid fingerprint."""
+        waiting = (f"revoked/{each}" for value in self._baseline.waiting.values() for each in value.get(SECRETS, ()))
+        self._former = {*self._baseline.dropped, *waiting}
         self.names = {name for name in names if self._stays_local(settings, name)}
 
     def seen_in(self, log: Log, settings: Settings) -> dict[str, Version]:
-        """The log as this file sees it."""
-        seen = {**log, **{name: self._version(settings, name) for name in self.names}}
+        """The log as this file sees it. A name that was only ever local is free again after its removal."""
+        removed = (name for name, each in log.items() if each.value is None and kind_of(name) in GATEWAY_KINDS)
+        freed = dict.fromkeys(name for name in removed if not entry_of(settings, name).pinned_at)
+        seen = {**log, **freed, **{name: self._version(settings, name) for name in self.names}}
         return {name: version for name, version in seen.items() if version is not None}
 
     def written(self, settings: Settings, name: str, value: Value | None) -> Entry:
@@ -57,7 +61,7 @@ class LocalCredentials:
         if not values or LOCAL in values[-1] or entry.table is not None:
             return bool(values) and LOCAL in values[-1]
         baseline, secret = self._baseline, values[-1][SECRETS][0]
-        is_old = baseline.is_first or f"revoked/{secret}" in baseline.dropped
+        is_old = baseline.is_first or (f"revoked/{secret}" in self._former and secret not in self._is_local)
         was_read = baseline.applied.get(name, ABSENT).value or (is_old and name in settings.entries)
         return bool(entry.fingerprints or self._is_local.get(secret) or (was_read and not entry.pinned_at))
 

@@ -28,7 +28,7 @@ class LocalOracle:
         self._confined = secrets_in(base)
         """The secrets that nobody has asked to share."""
         self._questioned = set[str]()
-        """The secrets that any file has dropped, and the names that were ever set for all gateways."""
+        """The secrets that any file has dropped, and the names and secrets that were ever set for all gateways."""
         self._spared = [set[Fact]() for _ in HOSTS]
         """The secrets that a file has replaced with doubtful ones. They may stay until it is corrected."""
         self._freed = set[Fact]()
@@ -54,7 +54,7 @@ class LocalOracle:
             names = {request.name} if request.name else names_in(request.facts if request.action == "apply" else ())
             restored = asked if request.name else set()
             self._confined -= asked
-        self._questioned |= names | names_in(access.shared)
+        self._questioned |= names | names_in(access.shared) | secrets_in(access.shared)
         self._revoked = {it: each for it, each in self._revoked.items() if it not in restored}
         unasked = access.shared - self._before.shared if self._is_own_file and request.action in READINGS else ()
         forbid("shared unasked", (it for it in access.shared if it.value in self._confined or it in unasked))

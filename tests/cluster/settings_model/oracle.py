@@ -318,7 +318,8 @@ class Oracle:
         # A withdrawal that removes a whole entry is a change that this file has not made.
         self._contest(history, (), (names_in(changed) & names_in(file)) - names_in(state))
         if result == UNKNOWN:
-            self._contest(history, (), raced & history.last_edited)
+            commanded = {name for name, _ in history.contested if kind_of(name) in LISTING}
+            self._contest(history, (), (raced | commanded) & history.last_edited)
             history.withdrawing |= {each for each in state - file if each.name in history.last_edited}
             history.versions.append(file)
             history.owned = history.owned & (file | state - (rival.facts if rival else set())) | (

@@ -54,3 +54,11 @@ def test_a_rename_in_a_stale_file_brings_back_no_scope():
     reload(cluster, 0, table("api-key/a", "1", "read"))
     for _ in range(2):
         assert reload(cluster, 1, table("api-key/b", "1", "read", "trade")) == table("api-key/b", "1", "read")
+
+
+def test_an_edit_that_waits_does_not_apply_to_a_new_entry_of_that_name():
+    cluster = cluster_of(table("fix-client/A", "1", "enabled"))
+    reload(cluster, 0, frozenset())
+    reload(cluster, 1, disabled := table("fix-client/A", "1"))
+    reload(cluster, 0, new := table("fix-client/A", "2", "enabled"))
+    assert reload(cluster, 1, disabled) == new
