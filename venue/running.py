@@ -111,6 +111,7 @@ class RunningVenue:
     def _declared(self, venue: VenueFile) -> Declared:
         """The entries of the kinds that no other file has."""
         kinds = [*LISTING_KINDS, *(kind for kind, it in TARGETS.items() if it in self.files.generated)]
+        kinds += ["user"] * (self.files.is_host and self.users_file is None)
         file = declared_in(venue, self.file)
         return file.only([*kinds, "option"]) if self._stores else file.only(kinds).for_single_node()
 

@@ -279,7 +279,8 @@ class _Merge(NamedTuple):
         if self.new is None:
             is_gone = after.value is None or any(SECRETS in each for each in self.listed)
             return Version(None, after.revisions) if self.listed and is_gone else self.base
-        if after.value == self.new and (base.value is None or after.author == APPLY):
+        is_corrected = self.listed[:1] != [base.value] and after.author != COMMAND  # after a conflict with a file
+        if after.value == self.new and (base.value is None or after.author == APPLY or is_corrected):
             return Version(self.new, after.revisions)
         if is_waiting and after.value is None and (removed := (self.held or ABSENT).value):
             return Version(None, after.revisions if all(map(self._is_unchanged, removed)) else base.revisions)

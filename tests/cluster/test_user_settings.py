@@ -177,6 +177,13 @@ def test_undoing_a_deletion_returns_no_role_that_a_command_had_withdrawn(held: C
     held.check(ann="a1")
 
 
+def test_a_conflict_with_another_file_ends_when_the_file_is_corrected(held: Cluster):
+    held.read(1, ann="a1", roles=Roles.TRADE | Roles.OBSERVE)
+    held.read(1, ann="a1")
+    assert held.read(2, ann="a1", roles=Roles.TRADE | Roles.OBSERVE) == {"ann": "conflict"}
+    assert held.read(2, ann="a1") == held.read(2, ann="a1", roles=Roles.TRADE | Roles.PUBLISH) == {}
+
+
 def test_an_invalid_entry_refuses_a_reload_but_blocks_nothing_once_a_start_has_left_it(held: Cluster):
     held.command("add", "bob", "b1")
     with pytest.raises(ConfigError, match="same key"):

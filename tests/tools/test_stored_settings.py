@@ -59,6 +59,18 @@ def test_a_damaged_file_is_named_or_repaired_and_locks_nobody_out(name: str):
     assert [user.key for user in read_users(start().files.paths["users"])] == [KEY]
 
 
+def test_keys_move_to_a_file_of_their_own_only_if_that_undoes_no_command():
+    start(Change("remove", "http", "bot"))
+    Path("venue.toml").write_text(FILE.partition("http")[0])
+    Path("http.toml").write_text(own := 'venue.key-file = "operator.key"')
+    with pytest.raises(ConfigError, match="api-key bot"):
+        start()
+    Path("http.toml").unlink()
+    start()
+    Path("http.toml").write_text(own)
+    assert not start().sync.log.stored().section("api-key")
+
+
 def test_a_clusters_gateway_gets_no_edit_that_was_left():
     sync, table = start().sync, {"password": "p", "drop-copy-of": ["BIG"]}
     applied = {"fix-client/OLD": Version({"secrets": ["1"], "user": "ann"})}

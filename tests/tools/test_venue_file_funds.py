@@ -228,6 +228,14 @@ def test_a_new_cap_overwrites_none_that_a_command_has_set():
     assert (venue.load(EXAMPLE.replace("0.01", "0.5")), venue.basis_points) == (["conflict"], [10, 20, 200])
 
 
+def test_only_a_reload_returns_a_hosts_instrument_to_former_sizes():
+    (venue := ListedEngine()).load(EXAMPLE.replace("0.01", "0.5"))
+    start = venue.held.plan(read(EXAMPLE), venue.baseline, "a host", is_start=True)
+    assert (start.commands, [each.state for each in start.objections.values()]) == ({}, ["pending"])
+    venue.baseline = start.baseline
+    assert venue.load(EXAMPLE) == venue.differing(EXAMPLE) == []
+
+
 def test_a_cap_can_be_added_after_it_has_followed_the_rates():
     venue = ListedEngine(NO_CAP)
     venue.load(raised := NO_CAP.replace("0.2%", "0.4%").replace("0.01", "0.5"))

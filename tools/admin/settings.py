@@ -19,6 +19,7 @@ from seriatim.cluster.settings.held import ACCESS_KINDS, rows
 from seriatim.cluster.settings.options import DEFAULTS
 from seriatim.cluster.settings.planner import APPLY
 from seriatim.cluster.settings.proposal import Proposal
+from seriatim.cluster.settings.reports import venue_file_report
 from seriatim.cluster.settings.table import Settings
 from seriatim.config import IPC, ClientConfig
 from seriatim.errors import ConfigError, OperationIncomplete, SeriatimError
@@ -130,7 +131,7 @@ def diff(*, path: Path, exit_code: bool, as_json: bool, **options: Any) -> None:
       seriatim admin settings diff my-venue/venue.toml
     """
     with reach(**options) as venue:
-        found = venue.differences(venue.read(path))
+        found = _explained(venue.differences(venue.read(path)), path)
     _print(found, as_json=as_json)
     if exit_code and any(each.state != "unlisted" for each in found):
         sys.exit(DIFFERENCE_EXIT_CODE)
@@ -143,9 +144,10 @@ def diff(*, path: Path, exit_code: bool, as_json: bool, **options: Any) -> None:
 def apply(*, path: Path, as_json: bool, **options: Any) -> None:
     """Set each entry of FILE as it is written, also over a newer change, and for every gateway.
 
-    It removes no entry, and restores no revoked secret. If an entry is invalid, nothing changes. A process on this
-    machine that reads FILE then reloads it. A new tick or lot size cancels the instrument's orders, so run `diff`
-    first.
+    It restores no revoked secret, and if an entry is invalid, nothing changes. Entries that FILE lacks stay. But a
+    process on this machine that reads FILE then reloads it, which revokes the credentials that you have deleted there.
+
+    A new tick or lot size cancels the instrument's orders, so run `diff` first.
 
     \b
     Example:
@@ -163,14 +165,24 @@ def apply(*, path: Path, as_json: bool, **options: Any) -> None:
                 applied, objections = [*applied, *outcome.commands], outcome.objections
         except SeriatimError as error:
             raise OperationIncomplete(f"the credentials are applied, but not the whole listing: {error}") from error
-        outcomes += (reload_process(each) for each in local_processes() if each.reads(path))
+        readers = [each for each in local_processes() if each.reads(path)]
+        before = venue.differences(file) if readers else []
+        outcomes += map(reload_process, readers)
         if venue.node:
             venue.node.read_own_entries()
         found = with_objections(venue.differences(file), objections)
-    _print(found, as_json=as_json, applied=applied)
+    removed = sorted({each.name for each in before if each.state == "unlisted"} - {each.name for each in found})
+    _print(found, as_json=as_json, applied=applied, removed=removed)
     left = [title(each.name) for each in found if each.state != "unlisted"]
     if left := left or [f"{each.subject}: {each.reason}" for each in outcomes if each.result == "failed"]:
         raise OperationIncomplete(f"the file is applied, except for: {'; '.join(left)}")
+
+
+def _explained(differences: list[Difference], path: Path) -> list[Difference]:
+    """The differences, with the causes that only the `seriatim up` which reads the file knows."""
+    reports = (venue_file_report(each) for each in local_processes() if each.kind == "up" and each.reads(path))
+    known = {each["name"]: Difference(**each) for report in reports for each in report["differences"]}
+    return with_objections((known.get(each.name, each) for each in differences), {})
 
 
 def _apply_access(venue: Target, file: Declared, path: Path) -> tuple[list[str], list[Outcome]]:
@@ -191,5 +203,5 @@ def _apply_access(venue: Target, file: Declared, path: Path) -> tuple[list[str],
 def _print(differences: list[Difference], *, as_json: bool, **more: list[str]) -> None:
     if as_json:
         return click.echo(json.dumps({**more, "differences": [each._asdict() for each in differences]}))
-    applied = (f"{title(name)}: applied" for name in more.get("applied", ()))
+    applied = (f"{title(name)}: {result}" for result, names in more.items() for name in names)
     return click.echo("\n".join([*applied, *map(str, differences or ["The file and the log agree."])]))

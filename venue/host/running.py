@@ -100,7 +100,7 @@ class RunningHost(RunningVenue):
             self.sync.store.save(NEW_VENUE_NOTE, False)
         try:
             self.sync.start_access()
-            self.sync.apply_listing()
+            self.sync.apply_listing(is_start=True)
         except ConfigError:
             self._has_edits = False  # trading does not wait for what the cluster refuses
             raise

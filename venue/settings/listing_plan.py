@@ -6,11 +6,12 @@ value is a command's.
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
+from functools import partial
 from typing import NamedTuple
 
 from seriatim.cluster.settings.differences import Difference, compare, kind_of
 from seriatim.cluster.settings.listing import LISTING_KINDS, Listed, rates_value, sizes_value
-from seriatim.cluster.settings.planner import ABSENT, COMMAND, Baseline, Objection, Value, Version, plan
+from seriatim.cluster.settings.planner import ABSENT, COMMAND, Baseline, Objection, Value, Version, Writes, plan
 from seriatim.cluster.settings.revisions import revised
 from seriatim.cluster.settings.table import Changes, Settings
 from seriatim.engine import Command, FundedInstrument
@@ -19,6 +20,7 @@ from seriatim.venue.settings.listing_steps import ListingSteps
 
 SIZES, CAP = ("tick-size", "lot-size"), "fee-cap"
 FUNDING = "base", "quote", "maker-fee", "taker-fee", CAP
+REVERTED = Objection("pending", "it had these sizes before, so the file may be an old copy; a reload applies them")
 
 
 class ListingOutcome(NamedTuple):
@@ -53,11 +55,13 @@ class HeldListing:
         """Compare it with a venue file."""
         return compare(file, self._seen_by(file, None), LISTING_KINDS)
 
-    def plan(self, file: Mapping[str, Value], baseline: Baseline | None, author: str) -> ListingOutcome:
+    def plan(
+        self, file: Mapping[str, Value], baseline: Baseline | None, author: str, *, is_start: bool = False
+    ) -> ListingOutcome:
         """Without a baseline the file overrides the log."""
         log, held = self._seen_by(file, baseline), self.log()
         baseline = self._with_default(baseline) if baseline else Baseline.of(log, file)
-        planned = plan(file, baseline, log, lambda writes: ListingSteps(self.listed, writes).objections)
+        planned = plan(file, baseline, log, partial(self._check, is_start=is_start))
         commands = ListingSteps(self.listed, planned.writes).commands if planned.writes else {}
         # Recording a command's value keeps its revision if another command restores the one before.
         changes = self.settings.differing({f"revision/{it}": _record(held[it]) for it in held.keys() & file.keys()})
@@ -77,10 +81,18 @@ class HeldListing:
             value, held = file[name], applied[name].value
             if held and "maker-fee" not in value:
                 held = {it: each for it, each in held.items() if it not in FUNDING}
-            if (sizes := {each: value.get(each) for each in SIZES}) in self.listed.retired.get(name, ()):
+            if (sizes := _sizes(value)) in self.listed.retired.get(name, ()):
                 held = held | sizes if held else value
             applied[name] = applied[name]._replace(value=held)
         return Baseline(applied)
+
+    def _check(self, writes: Writes, *, is_start: bool) -> dict[str, Objection]:
+        def is_reverted(name: str) -> bool:
+            sizes = _sizes(writes[name] or {})
+            return sizes in self.listed.retired.get(name, ()) and sizes != _sizes(self.listed.values.get(name, {}))
+
+        reverted = dict.fromkeys(filter(is_reverted, writes), REVERTED) if is_start else {}
+        return reverted or ListingSteps(self.listed, writes).objections
 
     def _seen_by(self, file: Mapping[str, Value], baseline: Baseline | None) -> dict[str, Version]:
         """A cap that the file omits follows the rates, so only its revision shows that somebody has set it."""
@@ -98,6 +110,10 @@ class HeldListing:
         if baseline.is_first or self.listed.ids.get(name) != FIRST_INSTRUMENT.id:
             return baseline
         return replace(baseline, applied={name: Version(sizes_value(FIRST_INSTRUMENT))} | baseline.applied)
+
+
+def _sizes(value: Value) -> Value:
+    return {each: value.get(each) for each in SIZES}
 
 
 def _record(version: Version) -> list[object]:

@@ -16,9 +16,11 @@ from seriatim._reload.change import REMOVED_CLIENT
 from seriatim.auth.keys import retiring_file
 from seriatim.cluster.peer_service.protocol import Fields
 from seriatim.cluster.settings.calls import CALLS, POSITIONS
+from seriatim.cluster.settings.differences import REPORTED_MAX, title
 from seriatim.cluster.settings.gateways.entries import entries_of
-from seriatim.cluster.settings.held import OPERATOR_ENTRY, held_entries
+from seriatim.cluster.settings.held import ACCESS_KINDS, OPERATOR_ENTRY, held_entries
 from seriatim.cluster.settings.planner import (
+    ABSENT,
     APPLY,
     COMMAND,
     SECRETS,
@@ -33,9 +35,10 @@ from seriatim.cluster.settings.proposal import Proposal
 from seriatim.cluster.settings.store import SettingsStore, read_single_node
 from seriatim.cluster.settings.table import Plan, Settings
 from seriatim.config import ClientConfig
-from seriatim.errors import NoAnswer
+from seriatim.errors import ConfigError, NoAnswer
 from seriatim.gateways.fix.cluster_clients import consistent
 from seriatim.metrics.counters import node_counts
+from seriatim.venue.settings.declared import Declared
 from seriatim.venue.settings.venue_log import VenueLog
 from seriatim.venue.settings_files import CLOSED_FIX
 
@@ -74,6 +77,24 @@ class NodeLog(VenueLog):
             if changes := settings.differing(plan(settings)):
                 self.store.save("current", replace(stored.changed(changes), revision=stored.revision + 1).as_json())
             return settings.changed(changes)
+
+    def prepare(self, file: Declared, baseline: Baseline) -> Baseline:
+        """Get ready for a reading, and return its baseline: if the settings were lost, the file's entries are new
+        again. The kinds that have moved to files of their own are deleted. Raises ConfigError if that undoes a command.
+        """
+        stored, moved = self.stored(), [kind for kind in ACCESS_KINDS if kind not in file.kinds]
+        held = held_entries(stored, moved).items()
+        if undone := [title(name) for name, each in held if each.value != baseline.applied.get(name, ABSENT).value]:
+            raise ConfigError(
+                f"commands have changed {', '.join(undone[:REPORTED_MAX])}, which a file of their own would undo; move "
+                "the tables back, make the venue file agree with `seriatim admin settings show`, and reload it first"
+            )
+        prefixes = tuple(
+            f"{part}{kind}/" for part in ("", "revision/") for kind in moved + ["removed"] * ("user" in moved)
+        )
+        self.update(lambda _: dict.fromkeys(name for name in stored.entries if name.startswith(prefixes)))
+        self.add_passwords(file.passwords)
+        return baseline.only((held_entries(stored).keys() | baseline.waiting).__contains__)
 
     def add_passwords(self, passwords: Mapping[str, str]) -> None:
         """Store FIX passwords by fingerprint, before a change that needs them. The revoked ones are deleted."""

@@ -12,11 +12,10 @@ from seriatim._reload.change import GATEWAY_TABLES, REMOVED_CLIENT
 from seriatim.auth._credentials import KINDS
 from seriatim.cluster.settings.differences import kind_of, public, reasons, title
 from seriatim.cluster.settings.gateways.entries import NOT_SHARED
-from seriatim.cluster.settings.held import ACCESS_KINDS, held_entries
 from seriatim.cluster.settings.planner import ABSENT, COMMAND, Baseline, Objection, Version
 from seriatim.cluster.settings.reading import StoredBaseline
 from seriatim.cluster.settings.store import SettingsStore
-from seriatim.cluster.settings.table import Changes, Settings, SettingsNotHeld
+from seriatim.cluster.settings.table import SettingsNotHeld
 from seriatim.errors import ConfigError, NoAnswer, SeriatimError
 from seriatim.venue.settings.declared import Declared
 from seriatim.venue.settings.former import LISTING_NOTE, former_listing
@@ -79,29 +78,25 @@ class FileSync:
         """Commit the users, API keys, FIX clients and options. Raises the errors of `Propose`."""
         if not file.kinds:
             return
+        if isinstance(node := self.log, NodeLog):
+            self.access.set(node.prepare(file, self.access.current))
         self.access.set(self.access.current.only(lambda name: kind_of(name) in file.kinds))
-        if isinstance(node := self.log, NodeLog):  # if its settings were lost, the file's entries are new again
-            known = held_entries(node.stored()).keys() | self.access.current.waiting
-            self.access.set(self.access.current.only(known.__contains__))
         proposal = self.access.proposal(file.access, self._author, file.secrets, is_start=is_start)
-        if isinstance(node, NodeLog):
-            node.add_passwords(file.passwords)
-            if is_start:
-                settings = node.update(lambda _: _other_kinds(node.stored(), file))
-                baseline = start_baseline(file.access, self.access.current, settings)
-                proposal = replace(proposal, baseline=baseline, restorable=baseline.dropped)
+        if isinstance(node, NodeLog) and is_start:
+            baseline = start_baseline(file.access, self.access.current, node.stored())
+            proposal = replace(proposal, baseline=baseline, restorable=baseline.dropped)
         try:
             self._access_objections, self.is_held = self.access.commit(proposal, self.log.propose), True
         except SettingsNotHeld:
             self.access.set(Baseline({name: Version(value) for name, value in file.access.items()}, is_first=True))
             self.is_held = False
 
-    def apply_listing(self) -> None:
+    def apply_listing(self, *, is_start: bool = False) -> None:
         """Send the accepted file's edits of the listing. After an error they are pending."""
         with self._listing_lock:
-            self._apply_listing(self.accepted)
+            self._apply_listing(self.accepted, is_start=is_start)
 
-    def _apply_listing(self, file: Declared) -> None:
+    def _apply_listing(self, file: Declared, *, is_start: bool) -> None:
         applied = self._listing.current.applied
         if not (file.listing or ("instrument" in file.kinds and self._listing.current.names)):
             self._listing_objections = {}
@@ -110,7 +105,9 @@ class FileSync:
             return
         try:
             interrupted = {*self._listing.current.expected}
-            self._finish(file, self.log.change_listing(partial(self._plan_to_send, file, interrupted)))
+            self._finish(
+                file, self.log.change_listing(partial(self._plan_to_send, file, interrupted, is_start=is_start))
+            )
         except (SeriatimError, OSError) as error:
             edited = (name for name, value in file.listing.items() if (applied.get(name, ABSENT).value or {}) != value)
             self._listing_objections = dict.fromkeys(edited, Objection("pending", str(error)))
@@ -150,18 +147,20 @@ class FileSync:
                 tables[name] = REMOVED_CLIENT
         return {**table, parent: tables}
 
-    def _plan(self, file: Declared, held: HeldListing) -> ListingOutcome:
+    def _plan(self, file: Declared, held: HeldListing, *, is_start: bool = False) -> ListingOutcome:
         if (digests := self.store.load(LISTING_NOTE)) is not None:
             self._listing.set(former_listing(digests, file.listing, held, self._listing.current))
             if self._listing.is_stored:
                 self.store.delete(LISTING_NOTE)
-        return held.plan(file.listing, self._listing.current, self._author)
+        return held.plan(file.listing, self._listing.current, self._author, is_start=is_start)
 
-    def _plan_to_send(self, file: Declared, interrupted: set[str], held: HeldListing) -> ListingOutcome:
+    def _plan_to_send(
+        self, file: Declared, interrupted: set[str], held: HeldListing, *, is_start: bool
+    ) -> ListingOutcome:
         while interrupted:  # an operator may have halted it since, so only an operator resumes it
             if held.listed.ids.get(name := interrupted.pop()) in held.listed.halted:
                 log.error("an interrupted change may have left a halt; see `seriatim admin halt`", entry=title(name))
-        if (outcome := self._plan(file, held)).commands:
+        if (outcome := self._plan(file, held, is_start=is_start)).commands:
             self._listing.set(self._listing.current.expecting(outcome.baseline))
         return outcome
 
@@ -172,10 +171,3 @@ class FileSync:
         for name in (name for name in outcome.commands if kind_of(name) == "instrument"):
             if has_assets and "base" not in file.listing[name]:
                 log.warning("an instrument has no base and quote, and so no funds check", entry=title(name))
-
-
-def _other_kinds(settings: Settings, file: Declared) -> Changes:
-    """The removal of a single node's entries that have moved from the venue file into a file of their own."""
-    moved = [f"{kind}/" for kind in ACCESS_KINDS if kind not in file.kinds]
-    prefixes = *moved, *(f"revision/{each}" for each in moved), *(["removed/"] if "user/" in moved else [])
-    return dict.fromkeys(name for name in settings.entries if name.startswith(prefixes))

@@ -20,6 +20,7 @@ from seriatim.venue.settings_files import KEY_FILE
 
 log = Log("seriatim.up")
 
+DELETED = "it was deleted from the file, and stays in effect until a reload"
 INTERVAL_S, RETRY_S = 2.0, 0.25
 PAUSE_FACTOR, PAUSE_MAX_S = 10, 120.0
 """A comparison may replay the journal. The pause after it keeps constant changes from taking more of a core."""
@@ -103,11 +104,17 @@ class FileWatch:
                 self._file, self._faults = self._sync.accepted, [Difference("the file", "invalid", str(error))]
             self._stamps = stamps
         (settings, seq), file, objections = self._local(), self._file, self._sync.objections
-        if (inputs := (file, self._faults, settings.revision, seq, objections)) == self._inputs:
+        if (
+            inputs := (file, self._faults, settings.revision, seq, objections, accepted := self._sync.accepted)
+        ) == self._inputs:
             return
         self._inputs = None
         kinds = [kind for kind in ACCESS_KINDS if kind in file.kinds]
         found = differences(file.access, settings, kinds, file.omitted) if settings.revision else []
+        found = [
+            Difference(it.name, "differs", DELETED) if it.state == "unlisted" and accepted.access.get(it.name) else it
+            for it in found
+        ]
         try:
             if "instrument" in file.kinds and seq:
                 found += HeldListing(self._sync.log.listed(seq)).differences(file.listing)

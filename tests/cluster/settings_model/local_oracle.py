@@ -44,9 +44,7 @@ class LocalOracle:
         if request.action in READINGS:
             removed = frozenset.union(*self._versions[request.host], self._spared[request.host]) - request.facts
             names, gone = names_in(removed) & self._questioned, secrets_in(removed)
-            self._confined -= secrets_in(
-                it for it in access.shared & request.facts if select(self._before.shared, it.name)
-            )
+            self._confined -= secrets_in(it for it in access.shared & request.facts if it.name in self._questioned)
             undone = self._dropped[request.host] if request.action == "reload" else ()
             restored = {each for each in asked if each in undone and self._revoked.get(each)}
             self._freed |= {each for each in removed if each.value in asked}

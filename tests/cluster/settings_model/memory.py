@@ -228,7 +228,7 @@ class MemoryCluster:
             self._syncs[host].reload(file)
         self._accepted[host] = request.facts
         with suppress(SeriatimError):
-            self._syncs[host].apply_listing()
+            self._syncs[host].apply_listing(is_start=request.action == "start")
 
     def _read_own_file(self, request: Request) -> None:
         notes, (kind,), log, is_start = self._notes[request.host], self._kinds, self._log, request.action == "start"

@@ -93,6 +93,7 @@ class Oracle:
         self._revoked: dict[str, bool] = {}
         """For each revoked secret, whether an edit has revoked it."""
         self._changed: dict[Request, set[Fact]] = {}
+        self._ever = base
         self._edited_options = set[str]()
         self._overlapping = set[Fact]()
         """The keys that `rotate --keep-old` has added."""
@@ -117,6 +118,7 @@ class Oracle:
                 self._contest(each, (), renamed)
         self._access = access
         self._known |= names_in(gained)
+        self._ever |= gained
         self._edited_options |= {name for name in names_in(gained | lost) if name.startswith("option")}
         self._with_orders -= {each.name for each in gained if each.field == "tick-size"}
         for request in (each for each in requests if each.action in READINGS):
@@ -259,6 +261,8 @@ class Oracle:
             return False
         if any(self._is_suspect(it, request) or self._must_wait(it) for it in select(file - self._access.shared, name)):
             return False
+        if request.action == "start" and select(file - self._access.shared, name, "tick-size") & self._ever:
+            return False
         edits = select(history.added(file) | history.removed(file), name)
         return bool(edits) and history.contested.isdisjoint(each[:2] for each in edits)
 
@@ -301,7 +305,7 @@ class Oracle:
         """True for a table whose secret has not taken effect since it was added, and is not that of the log's entry."""
         own = secrets_in(select(history.owned, name))
         return name in history.strangers and own.isdisjoint(
-            [*secrets_in(select(self._access.shared, name)), *self._revoked]
+            [*secrets_in(select(self._access.shared, name)), *secrets_in(select(self._ever, name))]
         )
 
     def _note_reading(self, request: Request, result: str, changed: set[Fact], rival: Request | None) -> None:

@@ -123,8 +123,11 @@ def test_a_conflict_is_reported_everywhere_until_apply_decides(hosts: Hosts, is_
 
     for applied in (["user/ann", "instrument/OAK"], []):
         result = json.loads(venue.run(f"admin settings apply {venue.file} --json"))
-        assert result == {"applied": applied, "differences": []}
+        assert result == {"applied": applied, "removed": [], "differences": []}
     wait_for(lambda: venue.metric() == {})
+    venue.file.write_text(edited.replace("0.01", "7").replace(client("FIRM"), ""))
+    venue.run("admin user rotate ann other.key")
+    wait_for(lambda: venue.metric() == {"differs": 2})
     venue.reload(edited.replace("0.01", "0.1").replace("administer", "publish"))
     venue.run(f"admin user disable ann --key-file {venue.host.folder}/operator.key")
     shown = venue.run("admin settings show")
