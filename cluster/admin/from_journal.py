@@ -36,7 +36,7 @@ from seriatim.cluster.hosts.setup import write_certificate
 from seriatim.cluster.peer_service.peer_claims import claim_for
 from seriatim.cluster.resolution import check_distinct_sockets
 from seriatim.cluster.settings.inherited import check_operator_key, inherit, with_single_node
-from seriatim.cluster.settings.store import SettingsStore
+from seriatim.cluster.settings.store import SettingsStore, venue_store
 from seriatim.cluster.settings.table import SETTINGS_LOGIC_VERSION, Changes
 from seriatim.cluster.settings.users.entries import OPERATOR
 from seriatim.errors import ConfigError
@@ -330,6 +330,7 @@ class Conversion:
             if tokens := seed.pop("tokens"):
                 store.save(TOKENS_NOTE, tokens)
             store.seed(**seed)
+            shutil.rmtree(venue_store(self.journal.parent).folder, ignore_errors=True)  # it would become outdated
             seed_file.unlink()
             sync_folder(self._staging)
         for claim in readers(self.journal):

@@ -82,12 +82,10 @@ class Proposal:
         """Plan against the settings, or against a command's view of them. Raises ConfigError to refuse."""
         local = LocalCredentials(self.entries, self.baseline, settings, is_own_file=self.gateway_user is not None)
         log = self._log(settings, local) if held is None else held
-        baseline = self._baseline(settings, log) or Baseline.of(log, self.entries if held is None else held)
-        read = self.baseline or baseline
-        had = _revocations((name, each) for name in read.names for each in read.listed(name))
-        has = _revocations(self.entries.items())
+        own = self._baseline(settings, log) or Baseline.of(log, self.entries if held is None else held)
+        had, has = _listed_secrets(self.baseline or own), _revocations(self.entries.items())
         unknown = local.names.intersection(self.entries).difference(log)  # their gateway serves them, so add them
-        baseline = replace(baseline, applied={it: each for it, each in baseline.applied.items() if it not in unknown})
+        baseline = replace(own, applied={it: each for it, each in own.applied.items() if it not in unknown})
         planned = plan(self.entries, baseline, log, partial(self._check, settings, local.names))
         if not self.is_start:
             regained = (name for it, name in has.items() if it not in had and self._is_revoked(settings, it, name))
@@ -99,9 +97,7 @@ class Proposal:
         lost = {it for it, name in (*had.items(), *replaced.items()) if it not in has and kept.get(it) != name}
         revoked = lost.union(local.displaced(settings)).difference(self.protected)
         writes = writes | {kept[it]: None for it in lost & revoked if kept.get(it) in writes}  # it was renamed
-        unused = _revocations(
-            (name, each) for name in read.waiting.keys() - baseline.waiting for each in read.listed(name)
-        )
+        unused = had.keys() - _listed_secrets(own)
         revokers = {each: settings.entries.get(each, NAMESAKE if each in unused else self._revoker) for each in revoked}
         changes = self._changes(settings, writes, revokers, local)
         next_baseline = planned.baseline(self._log(settings.changed(changes), local))
@@ -156,7 +152,9 @@ class Proposal:
         if revived := [name for each, name in wanted.items() if self._is_revoked(settings, each, name)]:
             return dict.fromkeys(revived, REVOKED)
         restored = (name for each, name in wanted.items() if self.baseline and each in settings.entries)
-        if widened := [name for name in restored if _widens(writes[name] or {}, last_settings(settings, name))]:
+        if widened := [
+            name for name in restored if _widens(writes[name] or {}, last_settings(settings, name, self.author))
+        ]:
             return dict.fromkeys(widened, WIDENED)
         if undone := [name for name, value in writes.items() if self._undoes_rotation(settings, name, value)]:
             return dict.fromkeys(undone, RETIRING)
@@ -184,7 +182,10 @@ class Proposal:
             old, new = held_entry(before, name), held_entry(after, name).value
             was_shared = old.value is not None and LOCAL not in old.value and old.value != new
             if was_shared or (name in writes and name not in local.names):
-                last = [public(old.value)] if new is None and old.value and LOCAL not in old.value else []
+                was_as_listed = self.baseline is not None and self.baseline.listed(name) == [old.value]
+                last = (
+                    [public(old.value), was_as_listed] if new is None and old.value and LOCAL not in old.value else []
+                )
                 changes[f"revision/{name}"] = [self.author, revised(old, new, self.author).revisions, *last]
         return before.differing(changes)
 
@@ -195,7 +196,12 @@ def revocation(name: str, secret: str) -> str:
 
 
 def _revocations(values: Iterable[tuple[str, Value | None]]) -> dict[str, str]:
+    """The entry name for each secret in these values, by the name of that secret's revocation."""
     return {revocation(name, each): name for name, value in values for each in (value or {}).get(SECRETS, ())}
+
+
+def _listed_secrets(baseline: Baseline) -> dict[str, str]:
+    return _revocations((name, each) for name in baseline.names for each in baseline.listed(name))
 
 
 def _widens(value: Value, last: Value | None) -> bool:

@@ -1,5 +1,5 @@
 """The entries `revision/NAME`: the author of the last change of the entry NAME, and the revision of each field. A
-removed credential also has its last settings there.
+removed credential also has its last settings there, and whether the file that removed it had the same.
 
 They stand beside the entries, so that a member of release 0.4.0 can share the log. Its changes show only in the values.
 """
@@ -14,9 +14,12 @@ def version_of(settings: Settings, name: str, value: Value | None) -> Version:
     return Version(value, revisions, author)
 
 
-def last_settings(settings: Settings, name: str) -> Value | None:
-    """The fields that a removed credential had, without its secrets."""
-    return next(iter(settings.entries.get(f"revision/{name}", ())[2:]), None)
+def last_settings(settings: Settings, name: str, author: str) -> Value | None:
+    """The fields that a removed credential had; None if this author has removed it just as its file had it."""
+    match settings.entries.get(f"revision/{name}"):
+        case [remover, _, value, was_as_listed] if not (was_as_listed and remover == author):
+            return value
+    return None
 
 
 def revision_of(version: Version) -> int:

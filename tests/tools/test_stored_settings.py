@@ -59,6 +59,13 @@ def test_a_damaged_file_is_named_or_repaired_and_locks_nobody_out(name: str):
     assert [user.key for user in read_users(start().files.paths["users"])] == [KEY]
 
 
+def test_a_start_takes_a_user_back_as_its_file_says_if_no_command_has_changed_it():
+    for text in (FILE, "[user]", FILE.replace("trade", "observe")):
+        Path("venue.toml").write_text(text)
+        paths = start().files.paths
+    assert [user.roles for user in read_users(paths["users"])] == [Roles.OBSERVE]
+
+
 def test_keys_move_to_a_file_of_their_own_only_if_that_undoes_no_command():
     start(Change("remove", "http", "bot"))
     Path("venue.toml").write_text(FILE.partition("http")[0])

@@ -185,6 +185,7 @@ def test_a_single_nodes_commands_outlast_a_restart_a_restore_and_its_growth(host
 
     host.stop()
     output_of("cluster", "create", host.folder, "--host=127.0.0.1", *host.port_options())
+    assert not (host.folder / ".venue-settings").exists()
     host.start()
     assert (access(), venue.shown()["ann"]["settings"]) == (expected, {"roles": ["trade"]})
 
