@@ -97,8 +97,9 @@ def test_gateway_clients_spend_what_they_got_before_their_first_logon_and_after_
             client.send("D", {11: "1", 55: "BTC/USD", 54: 2, 38: 1, 40: 2, 44: "67000", 60: "20261224-10:00:00"})
             assert client.receive()[39] == "0"
     before = venue.run("funds show")
-    assert "live orders" in venue.reload(FILE.replace("0.5%", "1%") + "[asset.EUR]\ndecimals = 2")
-    assert "keep base" in venue.reload(FILE.replace(FILE[FILE.index("base =") : FILE.index("[user")], ""))
+    assert "live orders" in venue.reload(FILE.replace("0.5%", "1%"))
+    unfunded = FILE.replace(FILE[FILE.index("base =") : FILE.index("[user")], "")
+    assert "keep base" in venue.reload(unfunded + "[asset.EUR]\ndecimals = 2")
     assert venue.run("funds show") == before
     assert not venue.reload(FILE.replace("key.bot", "key.robot").replace("0.2%", "0.3%"))
     wait_for(lambda: "key:robot" in venue.totals("BTC"))
