@@ -121,7 +121,7 @@ class RunningVenue:
     def _local_state(self) -> tuple[Settings, int]:
         drivers = [aeron_dir for _, aeron_dir in self._members()] or [self.supervised.aeron_dir]
         settings = max((store.read() for store in self._stores or [self.sync.store]), key=attrgetter("revision"))
-        return settings, max(node_counts(aeron_dir).get("listing seq", 0) for aeron_dir in drivers)
+        return settings, max(node_counts(aeron_dir).get("listing seq", -1) for aeron_dir in drivers)
 
     def _catch_up(self) -> None:
         """Apply the file once `cluster upgrade` has given the log its settings."""

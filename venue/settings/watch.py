@@ -29,8 +29,8 @@ PAUSE_FACTOR, PAUSE_MAX_S = 10, 120.0
 class FileWatch:
     """Compares on a thread of its own, and only when the file, the settings or the listing have changed.
 
-    `read` reads the file, and `local` returns this machine's copy of the settings and its node's `listing seq`.
-    `catch_up` applies what a start has left for later.
+    `read` reads the file, and `local` returns this machine's copy of the settings and its node's `listing seq`, which
+    is negative while that is down. `catch_up` applies what a start has left for later.
     """
 
     def __init__(
@@ -116,9 +116,9 @@ class FileWatch:
             for it in found
         ]
         try:
-            if "instrument" in file.kinds and seq:
+            if "instrument" in file.kinds and seq >= 0:
                 found += HeldListing(self._sync.log.listed(seq)).differences(file.listing)
-            self._inputs = inputs if seq or "instrument" not in file.kinds else None
+            self._inputs = inputs if seq >= 0 or "instrument" not in file.kinds else None
         finally:
             self._publish(with_objections([*self._faults, *found], objections))
 
