@@ -58,6 +58,7 @@ class LocalOracle:
         forbid("shared unasked", (it for it in access.shared if it.value in self._confined or it in unasked))
         gone |= secrets_in(it for file in self._versions for each in file for it in each if it.name in names)
         gone |= secrets_in(it for it in self._before.shared if it.name in names)
+        gone |= secrets_in(it for it in self._freed if it.name == request.name)  # a name once shared keeps its keys
         self._questioned |= gone
         for host, facts in access.hosts.items():
             forbid(f"revoked, but valid on host {host}", (it for it in facts if it.value in self._revoked))

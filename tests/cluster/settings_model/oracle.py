@@ -62,6 +62,8 @@ class FileHistory:
     """The edits that have not taken effect."""
     spared: Facts = frozenset()
     """The secrets that an edit has replaced, but that are still valid."""
+    replacing: Facts = frozenset()
+    """The secrets that the open edits replace. If one is restored meanwhile, the next edit replaces it again."""
     withdrawing: Facts = frozenset()
     """The facts that an interrupted reading was to end. It makes no difference who ends them first."""
     overruled: set[Fact] = field(default_factory=set[Fact])
@@ -222,6 +224,7 @@ class Oracle:
             gone = secrets_in(removed) - secrets_in(request.facts)
             is_new = name in names_in(request.facts) and not all(select(it, name) for it in history.versions)
             disabled = {Fact(name, RIGHT, "enabled")} - request.facts if is_new and not history.is_first else ()
+            removed |= history.replacing - request.facts if select(removed, name, SECRET) else set()
             return removed.union(disabled, (each for each in held if each.value in gone))
         if request.action == "apply" and name in self._tables(request.facts):
             return held - request.facts
@@ -305,7 +308,10 @@ class Oracle:
         """True for a table whose secret has not taken effect since it was added, and is not that of the log's entry."""
         own = secrets_in(select(history.owned, name))
         return name in history.strangers and own.isdisjoint(
-            [*secrets_in(select(self._access.shared, name)), *secrets_in(select(self._ever, name))]
+            [
+                *secrets_in(select(self._access.shared, name)),
+                *secrets_in(select(self._ever, name)) & self._revoked.keys(),
+            ]
         )
 
     def _note_reading(self, request: Request, result: str, changed: set[Fact], rival: Request | None) -> None:
@@ -338,6 +344,9 @@ class Oracle:
             history.contested -= {each[:2] for each in added | removed if each.name not in unsettled}
         history.spared = frozenset(each for each in removed & state if each.field == SECRET)
         waiting, history.renamed = names_in(added - state), set()
+        history.replacing = frozenset(
+            it for it in removed | history.replacing if it.field == SECRET and it.name in waiting | raced
+        )
         history.open = frozenset(each for each in added if each.name in waiting)
         history.versions, history.owned, history.withdrawing, history.is_first = [file], file, frozenset(), False
 
