@@ -55,7 +55,7 @@ def test_acknowledged_orders_survive_a_killed_leader_and_a_crash_of_all_members(
     cluster.start()
     after_crash = trade(cluster, 30_000)
     assert after_crash > before_crash + 2_000
-    wait_for(lambda: all(0 < member.counters()["listing seq"] < before_kill for member in cluster.members))
+    wait_for(lambda: all(0 < member.counters().get("listing seq", 0) < before_kill for member in cluster.members))
     check_journals_agree(cluster, after_crash)
 
 

@@ -95,7 +95,7 @@ def show(*, as_json: bool, **options: Any) -> None:
     \b
     Examples:
       seriatim admin settings show
-      seriatim admin settings show --cluster 10.0.0.1 --key-file operator.key --json
+      seriatim admin settings show --cluster 10.0.0.1 --key-file operator.key
     """
     with reach(**options) as venue:
         entries, held = venue.log.call("show settings")["rows"], venue.log.listing("executed seq")

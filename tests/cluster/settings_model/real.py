@@ -157,6 +157,8 @@ class RealCluster:
             (copy := host.folder / "copy.toml").write_text((host.folder / "venue.toml").read_text())
             return _admin(host, "settings", "apply", copy)
         if request.action == "start":
+            if host.is_running:
+                host.stop()
             host.start()
             _differences(host)  # it compares only after it has applied its file
         if (result := DONE if request.action == "start" else self._reload(host)) == DONE:

@@ -37,7 +37,7 @@ def test_a_rotation_fails_where_only_a_gateway_runs(tmp_path: Path, line: str):
     with accepting_reloads("http", tmp_path):
         assert "system account" in error_of(*arguments)
         with accepting_reloads("up", tmp_path, cluster=tmp_path / "cluster.toml"):
-            assert "add --cluster" in error_of(*arguments)
+            assert "cluster.toml cannot be read" in error_of(*arguments)
 
 
 def test_a_rotation_to_the_secret_in_use_warns_that_it_stays_valid(tmp_path: Path):
