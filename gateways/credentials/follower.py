@@ -34,6 +34,8 @@ log = Log("seriatim.gateway")
 
 CONNECT_TIMEOUT_S = 1.0
 CALL_TIMEOUT_S = POLL_S + 2.0
+NAME_TIMEOUT_S = 0.001
+"""Further time for each credential. A call that is repeated too early only adds to a busy member's work."""
 RETRY_MIN_S, RETRY_MAX_S = 0.125, 2.0
 """Pause after all members have failed. At the maximum, which outlasts an election, the gateway asks the node."""
 SYNC_TIMEOUT_S = 3.0
@@ -159,10 +161,11 @@ class CredentialFollower(Closeable):
             learned = replace(cluster.members[0], id=member, peer=peer, listen=())
             cluster = replace(cluster, members=(learned,), standbys=())
         logon = KeyLogon(venue.key, venue.user)
-        return Source(cluster, member, logon, CALL_TIMEOUT_S, self._stopping, connect_timeout_s=CONNECT_TIMEOUT_S)
+        timeout_s = CALL_TIMEOUT_S + NAME_TIMEOUT_S * (len(self._listed) + len(self.view.issued))
+        return Source(cluster, member, logon, timeout_s, self._stopping, connect_timeout_s=CONNECT_TIMEOUT_S)
 
     def _read_view(self, source: Source, listed: dict[str, str]) -> Fields:
-        edit = {"old": listed, "new": listed, "pins": {}, "restorable": [], "is_start": True}
+        edit = {"old": listed, "new": listed, "pins": {}, "restorable": [], "only_reads": True}
         return source.call("gateway edit", gateway=self._description, is_trial=True, **edit) | {"objections": {}}
 
     def _edit(self, source: Source, values: dict[str, Value], *, is_start: bool, is_trial: bool = False) -> Fields:

@@ -37,6 +37,7 @@ class GatewayReload:
         if config.tls is not None:
             self.tls_context.switch_to(LoadedTls(config.tls))
         self._follower, self._tasks = follower, set[asyncio.Task[None]]()
+        self._applied_view: GatewayView | None = None
         self._loop, self._loop_thread = asyncio.get_running_loop(), threading.current_thread()
         if follower.is_cluster:
             follower.on_change = partial(self._loop.call_soon_threadsafe, self._follow)
@@ -62,7 +63,14 @@ class GatewayReload:
             asyncio.run_coroutine_threadsafe(apply_and_release(), self._loop).result()
 
     def _follow(self) -> None:
-        self._apply(self._config, None, self._follower.view)
+        if (view := self._follower.view) == self._applied_view:  # replacing many keys stalls the loop
+            self._start_confirming()
+        else:
+            self._apply(self._config, None, view)
+
+    def _start_confirming(self) -> None:
+        self._tasks.add(task := asyncio.create_task(self._confirm()))
+        task.add_done_callback(self._tasks.discard)
 
     async def _confirm(self) -> None:
         await self._venue.release_removed_keys()
@@ -74,8 +82,8 @@ class GatewayReload:
         self._config = config
         self._venue.reload(keys, config.venue)
         self._auth.replace_keys(self._venue.directory.keys)
-        self._tasks.add(task := asyncio.create_task(self._confirm()))
-        task.add_done_callback(self._tasks.discard)
+        self._applied_view = view
+        self._start_confirming()
         if tls is not None:
             self.tls_context.switch_to(tls)
             for transport in list(self._transports):

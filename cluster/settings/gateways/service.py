@@ -125,10 +125,10 @@ class GatewayService:
         gateway, old, new = fields["gateway"], _checked(fields["old"]), _checked(fields["new"])
         more = {name: fields[name] for name in ("waiting", "tables", "place", "is_start") if name in fields}
         file = OwnFile(KINDS[gateway["kind"]], call.caller.user, old, new, fields["pins"], fields["restorable"], **more)
-        if not settings.revision:
+        if not settings.revision or fields.get("only_reads"):
             return self._response(settings, file.kind, new)
-        outcome = file.plan(settings)
-        if fields["is_trial"] or not (outcome.changes or old != new):
+        outcome = file.plan(settings) if fields["is_trial"] or old == new else None
+        if outcome and (fields["is_trial"] or not outcome.changes):
             settings = settings.changed(outcome.changes)
         else:
             update = partial(self.update, timeout_s=EDIT_TIMEOUT_S, sender=gateway["id"])
