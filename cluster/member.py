@@ -148,7 +148,8 @@ class ClusterMember(NodeLifecycle):
         self._keeper = keeper
         serve_doctor(self._service, keeper.node_id, self.config.aeron_dir)
         self._user_files = UserFiles(keeper, self.config, self._files)
-        self._settings = LoggedSettings(keeper, self._user_files, AddressFile(keeper))
+        self._address_file = AddressFile(keeper)
+        self._settings = LoggedSettings(keeper, self._user_files, self._address_file)
         serve_node_changes(keeper)
         self._removal = RemovalWatch(keeper, self.config.key)
         Renewal(keeper, self._certificates, self.config, is_renewed=self._is_renewed)
@@ -202,7 +203,7 @@ class ClusterMember(NodeLifecycle):
             self._certificates.use(tls)
 
     def _differences(self) -> list[Difference]:
-        return self._user_files.differences()
+        return self._user_files.differences() + self._address_file.differences
 
     def _use_certificates(self, tls: TlsContext) -> None:
         if self._active_run is not None:

@@ -17,7 +17,7 @@ from seriatim.cluster.config import load_cluster
 from seriatim.config import driver_folder
 from seriatim.errors import ConfigError
 from seriatim.sinks.passwords import redact
-from seriatim.tools.options.cluster_access import CLUSTER_HELP
+from seriatim.tools.options.cluster_access import CLUSTER_HELP, local_logon
 from seriatim.tools.options.param_types import Integer, NonEmptyPath
 from seriatim.tools.options.service import service
 from seriatim.tools.options.shared import driver_option, key_file_option, option, stacked, tls_ca_option
@@ -57,7 +57,9 @@ def command() -> None:
 _sink_options = stacked(
     click.argument("log", type=_LogPath(file_okay=False), required=False),
     option(
-        "--cluster", metavar="CLUSTER", help=f"In place of LOG, read from any recorder of a cluster: {CLUSTER_HELP}."
+        "--cluster",
+        metavar="CLUSTER",
+        help=f"In place of LOG, read from any recorder of a cluster: {CLUSTER_HELP}. [default: this host's]",
     ),
     key_file_option("With --cluster: the key of --user, or the operator's key."),
     option(
@@ -186,6 +188,9 @@ def _source(
     from seriatim.sinks.cluster_source import ClusterRecorders  # noqa: PLC0415
 
     tls_ca = resolve_ca(None, options.pop("tls_ca_file"))
+    if cluster is None and log is None:
+        own, key_file = local_logon(options["aeron_dir"], key_file, user)
+        cluster = str(own) if own else None
     if cluster is None:
         if log is None:
             raise click.UsageError("Missing argument 'LOG', or option --cluster.")

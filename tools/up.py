@@ -12,6 +12,7 @@ from seriatim._transport.drivers import is_driver_running
 from seriatim.cluster.admin.init import CLUSTER_FILE
 from seriatim.cluster.hosts.directory import Host, find_host
 from seriatim.cluster.hosts.setup import check_not_reserved
+from seriatim.cluster.settings.store import venue_store
 from seriatim.config import RetentionPolicy, driver_folder
 from seriatim.errors import ConfigError
 from seriatim.gateways.fix.settings import LISTEN as FIX
@@ -39,6 +40,7 @@ from seriatim.venue.running import RunningVenue
 from seriatim.venue.runtime.readiness import notify_ready, notify_serving, notifying
 from seriatim.venue.runtime.reload import Reloader
 from seriatim.venue.runtime.signals import stop_signals
+from seriatim.venue.settings.single_node import check_no_command_is_lost
 from seriatim.venue.settings_files import (
     KEY_FILE,
     create_keys,
@@ -141,9 +143,11 @@ def compose(
         components = plan_host(supervised, host, http, fix, retention=retention, files=files)
         components.append(metrics_component(supervised, options["metrics"] or METRICS))
         add_options(components, venue, files, is_cluster=False)
-        return RunningHost(supervised, users_file, venue, files, components, command_named, host=host)
+        return RunningHost(supervised, venue, files, components, users_file, command_named, host=host)
     directory.mkdir(parents=True, exist_ok=True)
     cluster = open_cluster(directory, nodes, retention)
+    if not (cluster or venue.exists):
+        check_no_command_is_lost(venue_store(directory))
     create_keys(directory, venue, users_file)
     files = settings_files(directory, venue, users_file, aeron_dir)
     files.write()
@@ -153,7 +157,7 @@ def compose(
             raise ConfigError("each member has its own media driver; omit metrics, and run `seriatim metrics` for each")
         components.append(metrics_component(supervised, options["metrics"]))
     add_options(components, venue, files, is_cluster=cluster is not None)
-    return RunningVenue(supervised, users_file, venue, files, components, command_named)
+    return RunningVenue(supervised, venue, files, components, users_file, command_named)
 
 
 def metrics_component(supervised: SupervisedVenue, listen: str) -> Component:

@@ -47,6 +47,8 @@ class Component:
     public_log: str = ""
     """The publisher's directory, for a recorder that also runs the publisher."""
     restart_delay_s: float = RESTART_DELAY_S
+    is_deferred: bool = field(default=False, init=False)
+    """True while its first start has to wait."""
     _installed_ns: int = field(default_factory=_installed_at_ns, init=False)
 
     def __post_init__(self) -> None:
@@ -100,7 +102,7 @@ class Component:
 
     def poll(self) -> bool:
         """Restart the process after a delay if it has exited. Return True if it has exited for a new reason."""
-        if self.supervised.is_running:
+        if self.is_deferred or self.supervised.is_running:
             return False
         now = time.monotonic()
         if not self.exited_at:

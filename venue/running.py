@@ -1,15 +1,13 @@
 """Applies the venue file to the processes and the log of a running venue."""
 
 from collections.abc import Sequence
-from contextlib import closing, suppress
-from dataclasses import dataclass, field
+from contextlib import suppress
+from dataclasses import dataclass
 from operator import attrgetter
 from pathlib import Path
 from typing import Any
 
-from seriatim._common.log import Log
 from seriatim._common.throttled_log import ThrottledLog
-from seriatim._transport.control import local_processes
 from seriatim.cluster.access import ClusterAccess
 from seriatim.cluster.settings.commands import TARGETS
 from seriatim.cluster.settings.differences import reasons, report
@@ -18,14 +16,13 @@ from seriatim.cluster.settings.options import DEFAULTS
 from seriatim.cluster.settings.store import SettingsStore, venue_store
 from seriatim.cluster.settings.table import Settings
 from seriatim.config import ClientConfig
-from seriatim.errors import ConfigError, NoAnswer, NodeFailed, OperationIncomplete, SeriatimError
+from seriatim.errors import ConfigError, OperationIncomplete, SeriatimError
 from seriatim.metrics.counters import node_counts
-from seriatim.venue.components import RESTART_DELAY_S, STOP_TIMEOUT_S, Component, stop_component
+from seriatim.venue.components import STOP_TIMEOUT_S
 from seriatim.venue.file import VENUE_FILE, CommandLookup, VenueFile, read_venue_file
 from seriatim.venue.listing import FIRST_INSTRUMENT
+from seriatim.venue.processes import VenueProcesses
 from seriatim.venue.reload_checks import check_gateways, check_options
-from seriatim.venue.runtime.parent import reap_orphans
-from seriatim.venue.service_copies import ServiceComponent, plan_copies
 from seriatim.venue.settings.declared import Declared, declared_in
 from seriatim.venue.settings.former import migrate_access
 from seriatim.venue.settings.single_node import NodeLog
@@ -33,31 +30,18 @@ from seriatim.venue.settings.sync import FileSync
 from seriatim.venue.settings.venue_log import ClusterLog
 from seriatim.venue.settings.watch import FileWatch
 from seriatim.venue.settings_files import SettingsFiles, settings_files
-from seriatim.venue.supervisor.venue import SupervisedVenue
-
-log = Log("seriatim.up")
 
 TIMEOUT_S = 60.0
 COMPARE_TIMEOUT_S = 0.9
 """Time for which a status waits for a fresh comparison of the venue file."""
-RELOADING = "node", "recorder", "gateway"
-"""The commands that have settings files."""
 
 
 @dataclass
-class RunningVenue:
-    """A venue's components, with the settings that they have accepted."""
+class RunningVenue(VenueProcesses):
+    """A venue's processes, and the file that they follow."""
 
-    supervised: SupervisedVenue
     users_file: Path | None
-    venue: VenueFile
-    files: SettingsFiles
-    components: list[Component]
     command_named: CommandLookup
-    _consumers: dict[tuple[str, tuple[str, ...]], Component] = field(default_factory=dict)
-    """The sinks and the copies of services, by name and command."""
-    _pending_reload: list[Component] = field(default_factory=list)
-    """Components that were starting during a reload, and may have read the previous files."""
 
     def __post_init__(self) -> None:
         self.file = self.supervised.folder / VENUE_FILE
@@ -69,12 +53,8 @@ class RunningVenue:
             self.sync.start_access()
         elif self.venue.exists:
             migrate_access(self.sync.access, self.sync.accepted.access, self.supervised.folder, self._stores[0])
+        self.sync.announce(self._stores)
         self._write_files()
-
-    @property
-    def locations(self) -> dict[str, str]:
-        """The directory or addresses of each service, by name."""
-        return {name: location for each in self.components for name, location in each.services.items()}
 
     def list_first_instrument(self) -> None:
         """Give a new venue its default instrument. Raises ConfigError or a client's error."""
@@ -133,38 +113,11 @@ class RunningVenue:
         aeron_dir = cluster.leader().aeron_dir if cluster else self.supervised.aeron_dir
         return ClientConfig(aeron_dir=aeron_dir, key_file=self.files.paths.get("key"), timeout_s=TIMEOUT_S)
 
-    def update_consumers(self) -> None:
-        """Stop and start sinks and services to match the venue file, without waiting until they serve."""
-        sinks = [(f"sink {name}", ("sink", *arguments)) for name, arguments in self.venue.sinks.items()]
-        wanted = [*sinks, *plan_copies(self.venue, self.supervised, self.files.paths.get("key"))]
-        for consumer in self._consumers.keys() - wanted:
-            self.components.remove(component := self._consumers.pop(consumer))
-            stop_component(component)
-            del self.supervised.processes[component.name]
-        for consumer in wanted:
-            if consumer not in self._consumers:
-                self._consumers[consumer] = self._add_consumer(*consumer)
-                self.components.append(self._consumers[consumer])
-                self._spawn_consumer(self._consumers[consumer])
-            self._consumers[consumer].restart_delay_s = RESTART_DELAY_S  # a failed service may have been fixed
-
-    def _add_consumer(self, name: str, arguments: tuple[str, ...]) -> Component:
-        if arguments[0] == "service":
-            return ServiceComponent.add_to(self.supervised, name, arguments)
-        process = self.supervised.add_sink(name, *arguments[1:])
-        return Component(name, process, arguments[1])  # its kind, because its address may hold a password
-
-    def _spawn_consumer(self, component: Component) -> None:
-        component.supervised.spawn()
-
     def stop(self) -> None:
-        """Stop all components, in reverse start order. One that does not exit in time is killed."""
+        """Also end the comparisons of the file."""
         self.sync.log.stopping.set()
         self.watch.stop(STOP_TIMEOUT_S / 3)
-        with closing(self.supervised), suppress(NodeFailed):
-            self.supervised.stop(STOP_TIMEOUT_S)
-        for consumer in self._consumers.values():
-            consumer.close()
+        super().stop()
 
     def reload(self) -> None:
         """Check the whole venue file, and then apply it. Nothing is ever taken back. Raises ConfigError if nothing has
@@ -199,12 +152,10 @@ class RunningVenue:
         return "; ".join(self._reload_components(self.components))
 
     def poll(self) -> None:
-        """Reload components that were still starting or have missed a command's change, and reap orphans."""
-        reap_orphans({child.pid for each in self.components if (child := each.supervised.process)})
+        """Also reload the components if they have missed a command's change."""
+        super().poll()
         if self._written != self._generated_from() and (error := self.follow()):
             self._log.warning("a change of the settings is not in effect", error=error)
-        if self._pending_reload:
-            self._reload_or_log(self._pending_reload)
 
     def _generated_from(self) -> object:
         """A value that changes if a start's reading or a command has outdated the generated files."""
@@ -217,10 +168,6 @@ class RunningVenue:
         if isinstance(node, NodeLog) and "users" in self.files.generated:
             node.delete_unused_keys(self.files.paths["users"])
 
-    def _reload_or_log(self, components: list[Component]) -> None:
-        for refusal in self._reload_components(components):
-            log.error("a process refused the reload", error=refusal)
-
     def _read_checked(self) -> tuple[VenueFile, SettingsFiles]:
         folder, aeron_dir, settings = self.supervised.folder, self.supervised.aeron_dir, self._local_state()[0]
         venue = read_venue_file(folder, self.command_named)
@@ -230,20 +177,3 @@ class RunningVenue:
         check_options(self.file, self.venue, venue, DEFAULTS if self._stores and settings.revision else ())
         check_gateways(self.file, self.files, files, settings.section("fix-client"))
         return venue, files
-
-    def _reload_components(self, components: list[Component]) -> list[str]:
-        """Reload components in start order, so that nodes know a key before a gateway uses it. Return any refusals."""
-        by_pid = {process.pid: process for process in local_processes()}
-        refusals, self._pending_reload = [], []
-        for component in components:
-            child = component.supervised.process
-            if child is not None and child.pid in by_pid:
-                try:
-                    by_pid[child.pid].request("reload")
-                except ConfigError as error:
-                    refusals.append(f"{component.name}: {error}")
-                except NoAnswer as error:  # the request stays in its queue
-                    refusals.append(f"{component.name} has not confirmed the reload: {error}")
-            elif component.supervised.is_running and component.supervised.subcommand in RELOADING:
-                self._pending_reload.append(component)
-        return refusals

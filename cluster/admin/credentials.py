@@ -7,7 +7,7 @@ from contextlib import suppress
 from dataclasses import asdict
 from pathlib import Path
 
-from seriatim._reload.apply import TIMEOUT_S, Outcome
+from seriatim._reload.apply import TIMEOUT_S, UP_TIMEOUT_S, Outcome
 from seriatim._reload.change import Change
 from seriatim.cluster.access import (
     ClusterAccess,
@@ -23,7 +23,7 @@ from seriatim.cluster.settings.users.entries import OPERATOR, revocation
 from seriatim.errors import ConfigError, NoAnswer
 
 CONNECT_TIMEOUT_S = 10.0
-MEMBER_TIMEOUT_S = 4 * TIMEOUT_S
+MEMBER_TIMEOUT_S = UP_TIMEOUT_S + 3 * TIMEOUT_S
 """Exceeds the time that a member waits for its processes, so that the member can report which ones hang."""
 STANDBY_TIMEOUT_S = 4.0
 POLL_S = 0.1

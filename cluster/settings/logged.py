@@ -43,6 +43,7 @@ class LoggedSettings:
         self._changed = threading.Condition()
         keeper.service.handlers["change settings"] = Handler(self._change, is_member)
         keeper.add_duty("put the settings into the log", self._adopt)
+        keeper.add_duty("install the users of the log", self._reinstall)
 
     def attach(self, run: MemberRun | None) -> None:
         """Follow this run from now on."""
@@ -71,6 +72,10 @@ class LoggedSettings:
                 self._run.set_users(
                     self._files.effective(settings), node_rules(settings), self._sealed.revision, timeout_ms
                 )
+
+    def _reinstall(self, _: Settings) -> None:
+        if self._files.is_outdated:
+            self.install()
 
     def _open(self, sealed: SealedSettings) -> None:
         if sealed.revision > self._seed["replaces_revision"]:

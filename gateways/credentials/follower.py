@@ -4,6 +4,7 @@ import secrets
 import socket
 import threading
 import time
+from collections import Counter
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
@@ -39,7 +40,6 @@ NAME_TIMEOUT_S = 0.001
 RETRY_MIN_S, RETRY_MAX_S = 0.125, 2.0
 """Pause after all members have failed. At the maximum, which outlasts an election, the gateway asks the node."""
 SYNC_TIMEOUT_S = 3.0
-SHARED = Objection("conflict", "it is valid at every gateway, so only `seriatim admin settings apply` changes that")
 
 
 class CredentialFollower(Closeable):
@@ -57,7 +57,7 @@ class CredentialFollower(Closeable):
         self._log = ThrottledLog("seriatim.gateway")
         self._venue, self._listed, self._watch = venue, listed, watch_of(venue)
         self._description = {"id": secrets.token_hex(8), "kind": kind, "host": socket.gethostname()}
-        self._notes = Notes(file if self._watch else None, KINDS[kind], listed)
+        self._notes = Notes(file if self._watch else None, KINDS[kind], listed, self._tables(values))
         self.view = self._notes.view
         self.on_change: Callable[[], object] | None = None
         self.applied = threading.Event()
@@ -113,25 +113,20 @@ class CredentialFollower(Closeable):
         nothing; or NoAnswer if a revocation is applied here, but not confirmed.
         """
         listed = _fingerprints(values)
-        if self._watch is None or (
-            values == self._values and listed == self._notes.baseline and not self._notes.waiting
-        ):
+        if self._watch is None or (values == self._values and self._is_reported() and not self._notes.waiting):
             apply(self.view)
             self._venue, self._listed, self._values = venue, listed, values
             return
         with self._lock:
             revoked = () if self._is_generated else {*self._notes.baseline.values()} - {*listed.values()}
-            must_confirm = bool(self.view.revision and revoked)
+            shared = (self.view.issued.get(name, {}).get("table") for name in self._notes.edited(self._tables(values)))
+            must_confirm = bool(self.view.revision and (revoked or any(shared)))
             trial = self._send_edit(venue, values, is_trial=True) if must_confirm or self._is_connected else None
             apply(view := GatewayView(**trial["view"]) if trial else self.view)
-            before = self.entries()
             self._venue, self._listed, self._values, self.view = venue, listed, values, view
             if response := trial and (trial if self._is_generated else self._send_edit(venue, values, is_trial=False)):
                 self._advance(response)
                 self._adopt(response)
-                edited = [name for name, value in self.entries().items() if before.get(name, value) != value]
-                shared = (name for name in edited if self.view.issued.get(name.partition("/")[2], {}).get("table"))
-                self._objections = dict.fromkeys(shared, SHARED) | self._objections  # they count only if they differ
                 if self.view != view:
                     apply(self.view)
             elif must_confirm:
@@ -147,6 +142,12 @@ class CredentialFollower(Closeable):
             event.set()
         if self.is_cluster:
             self._thread.join(SYNC_TIMEOUT_S)
+
+    def _tables(self, values: dict[str, Value]) -> dict[str, Value]:
+        return {} if self._is_generated else {name: public(value) for name, value in values.items()}
+
+    def _is_reported(self) -> bool:
+        return self._listed == self._notes.baseline and not self._notes.edited(self._tables(self._values))
 
     def _members(self) -> list[int]:
         ids = [member.id for member in self._watch.current().members] if self._watch else []
@@ -169,7 +170,7 @@ class CredentialFollower(Closeable):
         return source.call("gateway edit", gateway=self._description, is_trial=True, **edit) | {"objections": {}}
 
     def _edit(self, source: Source, values: dict[str, Value], *, is_start: bool, is_trial: bool = False) -> Fields:
-        notes, listed = self._notes, _fingerprints(values)
+        notes, listed, tables = self._notes, _fingerprints(values), self._tables(values)
         if self._is_generated:
             return self._read_view(source, listed)
         return source.call(
@@ -180,7 +181,8 @@ class CredentialFollower(Closeable):
             pins={name: pin for name, pin in notes.view.pins.items() if name in listed or name in notes.baseline},
             restorable=[] if is_start else notes.dropped,
             waiting=notes.waiting,
-            tables={name: public(value) for name, value in values.items()},
+            tables=tables,
+            old_tables=notes.edited(tables),
             place=self._place,
             is_start=is_start,
             is_trial=is_trial,
@@ -188,7 +190,8 @@ class CredentialFollower(Closeable):
 
     def _advance(self, response: Fields) -> None:
         self._objections = {name: Objection(*each) for name, each in response.get("objections", {}).items()}
-        self._notes.advance(self._listed, [name.partition("/")[2] for name in self._objections])
+        waiting = [name.partition("/")[2] for name in self._objections]
+        self._notes.advance(self._listed, self._tables(self._values), waiting)
 
     def _send_edit(self, venue: ClientConfig, values: dict[str, Value], *, is_trial: bool) -> Fields | None:
         """Raises ConfigError if the cluster refuses the edit."""
@@ -240,21 +243,22 @@ class CredentialFollower(Closeable):
             return f"member {member}: {error}"
 
     def _poll(self, source: Source) -> None:
-        listed, revision = self._listed, self.view.revision
+        listed, revision, differences = self._listed, self.view.revision, self.differences()
         response = source.call(
             "gateway view",
             gateway=self._description,
             listed=listed,
             after=revision,
-            has_view=bool(revision) and self.view is self._notes.view and listed == self._notes.baseline,
+            has_view=bool(revision) and self.view is self._notes.view and self._is_reported(),
             place=self._place,
-            differences=self.differences()[:REPORTED_MAX],
+            differences=differences[:REPORTED_MAX],
+            counts=Counter(each.state for each in differences),
         )
         if not response:  # the view is unchanged
             return
         with self._lock:
-            is_reported = listed == self._listed == self._notes.baseline and (
-                revision or not response["view"]["revision"]
+            is_reported = (
+                listed == self._listed and self._is_reported() and (revision or not response["view"]["revision"])
             )
             if is_reported:
                 self._check_not_behind(response)

@@ -5,6 +5,7 @@ from pathlib import Path
 
 from seriatim._common.log import Log
 from seriatim.cluster.settings.gateways.view import GatewayView
+from seriatim.cluster.settings.planner import Value
 from seriatim.cluster.settings.store import SettingsStore
 
 log = Log("seriatim.gateway")
@@ -15,11 +16,13 @@ class Notes:
     they last for one run.
     """
 
-    def __init__(self, file: Path | None, kind: str, listed: dict[str, str]) -> None:
+    def __init__(self, file: Path | None, kind: str, listed: dict[str, str], tables: dict[str, Value]) -> None:
         self._store = None if file is None else SettingsStore(_anchor(file))
         self._stored = (self._store and self._store.load("gateway")) or {}
         self.baseline: dict[str, str] = self._stored.get("baseline", listed)
         """The file's fingerprints as they were last reported, or else as they were first read."""
+        self.tables: dict[str, Value] = self._stored.get("tables", tables)
+        """The other fields of each name at that time."""
         self.dropped: list[str] = self._stored.get("dropped", [])
         """The fingerprints that the file has had and lost."""
         self.waiting: list[str] = self._stored.get("waiting", [])
@@ -27,15 +30,20 @@ class Notes:
         self.view = GatewayView(**self._stored.get("view", {"kind": kind}))
         """The last committed view."""
 
-    def advance(self, listed: dict[str, str], waiting: list[str]) -> None:
+    def edited(self, tables: dict[str, Value]) -> dict[str, Value]:
+        """The reported tables from which these differ."""
+        return {name: old for name, old in self.tables.items() if tables.get(name, old) != old}
+
+    def advance(self, listed: dict[str, str], tables: dict[str, Value], waiting: list[str]) -> None:
         """Record that the cluster has the file's edits, except those that are `waiting`."""
         self.dropped = sorted({*self.dropped, *self.baseline.values()} - {*listed.values()})
-        self.baseline, self.waiting = listed, waiting
+        self.baseline, self.tables, self.waiting = listed, tables, waiting
 
     def save(self) -> None:
         """Write the notes if they have changed, unless the cluster has never held any settings."""
         notes = {
             "baseline": self.baseline,
+            "tables": self.tables,
             "dropped": self.dropped,
             "waiting": self.waiting,
             "view": self.view.as_json(),

@@ -100,6 +100,26 @@ def test_only_a_withdrawal_overrides_a_command_that_its_gateway_has_missed(clust
     assert stopped.accepts() == ""
 
 
+@pytest.mark.parametrize(
+    ("user", "edited", "scopes", "is_conflict"),
+    [
+        ("", ["read"], ["read"], False),
+        ("", ["operate", "read"], ["read"], True),
+        ("", ["operate", "read", "trade"], ["trade"], True),
+        ("gateway", ["read"], ["trade"], True),
+    ],
+)
+def test_an_own_file_only_withdraws_from_a_shared_key(cluster: Cluster, user, edited, scopes, is_conflict):
+    listed = Gateway(cluster, user, a="1").listed
+    cluster.command("add", "a", "1")
+    tables = {"tables": {"a": {"scopes": edited}}, "old_tables": {"a": {"scopes": ["read", "trade"]}}}
+    edit = OwnFile("api-key", user, listed, listed, {}, [], **tables)
+    cluster.commit((outcome := edit.plan(cluster.settings)).changes)
+    assert (bool(outcome.objections), edit.plan(cluster.settings).changes) == (is_conflict, {})
+    served = {"secret": hash_of("1"), "table": {"user": "", "scopes": scopes}}
+    assert view_of(cluster.settings, "api-key", {}).issued == {"a": served}
+
+
 def test_a_gateway_user_cannot_override_the_keys_of_others(cluster: Cluster):
     cluster.command("add", "all", "1")
     one, two = Gateway(cluster, "one", a="2", b="5"), Gateway(cluster, "two", a="3", all="4")

@@ -2,7 +2,7 @@
 SERIATIM_PREVIOUS_PYTHON. It keeps those that exist.
 
 Each file in `notes` has a venue's notes by path, and its journal's listing. The authority and the addresses are
-left out, and the cluster's and the operator's keys are replaced.
+left out, and the cluster's and the operator's keys are replaced. `incidents-0.5.0.json` is written by hand.
 """
 
 import json

@@ -6,6 +6,9 @@ from typing import Any
 
 import pytest
 
+from seriatim.cluster.config import load_cluster
+from seriatim.cluster.hosts.probation import Probation
+from seriatim.cluster.removal import find_removal
 from seriatim.cluster.settings.gateways.entries import entry_of, places_of
 from seriatim.cluster.settings.held import held_entry
 from seriatim.cluster.settings.listing import Listed
@@ -16,20 +19,23 @@ from seriatim.cluster.settings.reading import StoredBaseline
 from seriatim.cluster.settings.store import SettingsStore, venue_store
 from seriatim.cluster.settings.users.files import FORMER_NOTE, NOTE, former_users
 from seriatim.config import ClientConfig, NodeConfig
+from seriatim.errors import ConfigError
 from seriatim.gateways.credentials.notes import Notes
 from seriatim.tools.options.venue_file import command_named
 from seriatim.venue.settings.declared import read_declared
 from seriatim.venue.settings.former import LISTING_NOTE, former_listing, migrate_access
+from seriatim.venue.settings.halts import HaltNote
 from seriatim.venue.settings.listing_plan import HeldListing, ListingOutcome
 from seriatim.venue.settings.single_node import NodeLog
+from tests.cluster.hosts import Hosts
 from tests.golden.settings_notes import DROPPED, LATER, NOTES, example_key, write_venue
 
 AUTHOR = "member 1"
 Edits = dict[str, Any]
 
 
-def unpack(folder: Path, name: str) -> Listed:
-    notes = json.loads((NOTES / f"{name}.json").read_text())
+def unpack(folder: Path, *names: str) -> Listed:
+    notes = {it: each for name in names for it, each in json.loads((NOTES / f"{name}.json").read_text()).items()}
     listed = Listed(**{"stopped": {}} | notes.pop("listing"))
     for path, content in notes.items():
         (folder / path).parent.mkdir(exist_ok=True)
@@ -147,7 +153,7 @@ def test_a_member_takes_only_the_operator_from_the_note_of_a_venue_file(tmp_path
 @pytest.mark.parametrize("release", ["0.4.0", "0.5.0"])
 def test_a_gateway_knows_its_revoked_keys_from_its_note(tmp_path: Path, release: str):
     unpack(tmp_path, f"host-{release}")
-    notes = Notes(tmp_path / ".venue.http.toml", "api-key", {})
+    notes = Notes(tmp_path / ".venue.http.toml", "api-key", {}, {})
     assert [name for name, each in notes.baseline.items() if notes.view.refuses(name, each)] == ["cut"]
 
 
@@ -169,6 +175,21 @@ def test_the_baselines_of_0_5_0_keep_their_revisions(tmp_path: Path, *, was_roll
         store.save("gateway", {name: each for name, each in note.items() if name != "waiting"})
     assert sorted(start.access().written) == ["api-key/shared", "option/session-expiry"]
     assert [*Start(tmp_path, "0.5.0", {}).listing().commands] == ["instrument/OAK"]
+
+
+def test_the_notes_of_incidents_keep_their_meaning(tmp_path: Path):
+    with Hosts(tmp_path) as hosts:
+        cluster = load_cluster((host := hosts.create(start=False)).file)
+        listed = unpack(host.folder, "host-0.5.0", "incidents-0.5.0")
+    with pytest.raises(ConfigError, match="another cluster calls"):
+        Probation(cluster, 1).check_start()
+    assert "replaced" in find_removal(cluster, 1)
+    halts, halted = HaltNote(SettingsStore(host.folder / "journal")), listed._replace(halted=[*listed.ids.values()])
+    assert [each.name for each in halts.differences(lambda: halted)] == ["instrument/OAK"]
+    tables = {"bot": {"scopes": ["read"]}}
+    assert Notes(host.folder / "http.toml", "api-key", {}, tables).edited(tables) == {
+        "bot": {"scopes": ["read", "trade"]}
+    }
 
 
 def test_a_single_node_of_0_5_0_keeps_what_commands_have_changed(tmp_path: Path):

@@ -10,6 +10,7 @@ import click
 from seriatim._common.validation import read_toml
 from seriatim._reload.apply import Outcome, apply, venue_processes
 from seriatim._reload.change import GATEWAY_TABLES, Change
+from seriatim._transport.control import LocalProcess
 from seriatim.cluster.admin.credentials import Delivery, check_size, open_delivery
 from seriatim.errors import ConfigError
 from seriatim.tools.admin.local_node import LocalNode, stores
@@ -51,12 +52,14 @@ def deliver(*changes: Change, cluster: str | None, key_file: Path | None, aeron_
     """Apply each change everywhere before the next, and print the outcomes. Raises ConfigError unless all succeed."""
     if cluster is not None and is_given("aeron_dir"):
         raise click.UsageError("Each member uses its own media driver; omit --aeron-dir with --cluster.")
-    if cluster is None and changes[0].action != "reload" and not _is_for_own_file(changes[0], aeron_dir):
+    processes = venue_processes(aeron_dir) if cluster is None else []
+    if cluster is None and changes[0].action != "reload" and not _is_for_own_file(changes[0], processes):
         cluster = local_cluster(aeron_dir)
     if cluster is None and key_file is not None:
         raise click.UsageError("--key-file needs --cluster; without it, run this as the venue's system account.")
     if cluster is None:
-        return _report(changes, _locally(changes, aeron_dir), f"with the media driver {aeron_dir}", as_json=as_json)
+        outcomes = _locally(changes, processes, aeron_dir)
+        return _report(changes, outcomes, f"with the media driver {aeron_dir}", as_json=as_json)
     check_size(changes[0])
     delivery = open_delivery(cluster, key_file, changes[0])
     if (result := delivery.commit(changes[0])) is None:
@@ -114,9 +117,8 @@ def _report(changes: Sequence[Change], outcomes: Iterable[Row], place: str, *, a
         click.echo(ALREADY_IN_USE, err=True)
 
 
-def _is_for_own_file(change: Change, aeron_dir: str) -> bool:
+def _is_for_own_file(change: Change, processes: Sequence[LocalProcess]) -> bool:
     """True if a gateway on this machine has a file of its own for that credential, which is then valid only there."""
-    processes = venue_processes(aeron_dir)
     if stores(processes, change.target):
         return False
     files = [
@@ -126,8 +128,7 @@ def _is_for_own_file(change: Change, aeron_dir: str) -> bool:
     return any(change.action == "add" or change.name in table for table in tables)
 
 
-def _locally(changes: Sequence[Change], aeron_dir: str) -> Iterator[Row]:
-    processes = venue_processes(aeron_dir)
+def _locally(changes: Sequence[Change], processes: Sequence[LocalProcess], aeron_dir: str) -> Iterator[Row]:
     if stores(processes, changes[0].target):
         yield from ((None, outcome) for outcome in LocalNode(processes, aeron_dir).commit(changes[0]))
         changes = changes[1:]

@@ -14,7 +14,7 @@ from seriatim.schemas import RefusalReason
 from seriatim.tools.journal.options import JOURNAL
 from seriatim.tools.options.moments import range_options
 from seriatim.tools.options.param_types import Number
-from seriatim.tools.options.shared import FILE, client_options, driver_option, json_option, option
+from seriatim.tools.options.shared import FILE, client_options, driver_option, is_given, json_option, option
 from seriatim.tools.output import emit, progress
 from seriatim.venue.runtime.signals import Terminated
 
@@ -76,9 +76,12 @@ def play_command(
     from seriatim.cluster.clients import venue_config  # noqa: PLC0415
     from seriatim.dataset.playing.playback import Playback  # noqa: PLC0415
     from seriatim.dataset.source import JournalRange  # noqa: PLC0415
+    from seriatim.tools.options.cluster_access import local_logon  # noqa: PLC0415
 
     if cluster_file is not None and connection["ingress"] != IPC:
         raise click.UsageError("--cluster names the members; omit --ingress")
+    if cluster_file is None and not is_given("ingress"):
+        cluster_file, key_file = local_logon(connection["aeron_dir"], key_file, connection["user"])
     if not name:
         raise click.UsageError("--session must not be empty")
     source = JournalRange(folder, since, until, key=read_key(journal_key_file))

@@ -10,7 +10,7 @@ import click
 
 from seriatim._reload.apply import venue_processes
 from seriatim._transport.drivers import is_driver_running
-from seriatim.cluster.access import open_cluster
+from seriatim.cluster.access import open_cluster, operator_key_beside
 from seriatim.cluster.admin.init import CLUSTER_FILE
 from seriatim.config import driver_folder
 from seriatim.errors import ConfigError
@@ -44,6 +44,12 @@ def local_cluster(aeron_dir: str, kinds: Container[str] = ("up", "node", "standb
             (each.files["cluster"] for each in processes if each.kind in kinds and "cluster" in each.files), None
         )
     return None
+
+
+def local_logon(aeron_dir: str, key_file: Path | None, user: str) -> tuple[Path | None, Path | None]:
+    """The cluster file of this machine's `seriatim up`, and the key file, which by default is its operator's."""
+    file = Path(own) if (own := local_cluster(aeron_dir, ["up"])) else None
+    return file, key_file or (None if user else operator_key_beside(file))
 
 
 def cluster_access(command: Callable[..., None]) -> Callable[..., None]:

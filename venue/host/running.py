@@ -1,4 +1,7 @@
-"""The processes of one host. They start whether or not the cluster has a leader."""
+"""The processes of one host. They start whether or not the cluster has a leader.
+
+Only a gateway whose credentials were edited waits for their commit, because until then it would serve the former ones.
+"""
 
 import threading
 from collections.abc import Callable, Sequence
@@ -6,6 +9,9 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
+from seriatim._common.log import Log
+from seriatim._common.validation import read_toml
+from seriatim.auth._credentials import KINDS
 from seriatim.cluster.access import ClusterAccess
 from seriatim.cluster.clients import venue_config
 from seriatim.cluster.config import MemberConfig, load_cluster
@@ -14,7 +20,7 @@ from seriatim.cluster.peer_addresses import PeerAddresses
 from seriatim.cluster.settings.held import GATEWAY_KINDS
 from seriatim.config import ClientConfig
 from seriatim.errors import ConfigError
-from seriatim.gateways.http.settings import read_config as read_http_config
+from seriatim.gateways.settings import read_venue
 from seriatim.venue.components import STOP_TIMEOUT_S, Component
 from seriatim.venue.file import VenueFile
 from seriatim.venue.listing import FIRST_INSTRUMENT
@@ -23,6 +29,8 @@ from seriatim.venue.settings.declared import Declared
 from seriatim.venue.settings.sync import FileSync
 from seriatim.venue.settings.venue_log import ClusterLog
 from seriatim.venue.supervisor.venue import Stage
+
+log = Log("seriatim.up")
 
 TIMEOUT_S = 10.0
 
@@ -51,14 +59,28 @@ class RunningHost(RunningVenue):
         if stopped.is_set():
             return
         self.supervised.spawn(Stage.FOLLOWERS, on_spawn=on_spawn)
-        self.supervised.spawn(Stage.GATEWAYS, on_spawn=on_spawn)
+        for gateway in (each for each in self.components if each.supervised.subcommand == "gateway"):
+            gateway.is_deferred = gateway.name in KINDS and self.sync.has_edited([KINDS[gateway.name]])
+            if gateway.is_deferred:
+                log.info("a gateway starts once the cluster has the edits of the venue file", component=gateway.name)
+            else:
+                on_spawn(gateway.name)
+                gateway.supervised.spawn()
         self.update_consumers()
         self._has_edits = self.sync.has_edits or bool(self.sync.store.load(NEW_VENUE_NOTE))
         self.watch.start()
 
     def poll(self) -> None:
-        """Also restart sinks and services, which cannot reload, when the operator's key or the authority changes."""
+        """Also start the gateways that have waited."""
+        may_start = self.sync.is_read or not self._has_edits  # read first, so that their files are current
         super().poll()
+        for gateway in (each for each in self.components if each.is_deferred and may_start):
+            gateway.is_deferred = False
+            gateway.supervised.spawn()
+        self._restart_outdated_consumers()
+
+    def _restart_outdated_consumers(self) -> None:
+        """Sinks and services cannot reload the operator's key or the authority."""
         if not self._consumers:
             return
         with suppress(OSError):
@@ -109,6 +131,7 @@ class RunningHost(RunningVenue):
 
     def _operator(self) -> ClientConfig:
         aeron_dir = self.supervised.aeron_dir
-        tls_ca = read_http_config(self.files.paths["http"], aeron_dir).venue.tls_ca
+        path, generated = self.files.paths["http"], self.files.generated.get("http")
+        tls_ca = read_venue(path, {**generated[0]} if generated else read_toml(path, dict), aeron_dir).tls_ca
         timeouts = {"timeout_s": TIMEOUT_S, "reconnect_s": TIMEOUT_S}
         return venue_config(self.host.file, aeron_dir=aeron_dir, key_file=self.host.key_file, tls_ca=tls_ca, **timeouts)

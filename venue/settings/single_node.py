@@ -38,6 +38,7 @@ from seriatim.config import ClientConfig
 from seriatim.errors import ConfigError, NoAnswer
 from seriatim.gateways.fix.cluster_clients import consistent
 from seriatim.metrics.counters import node_counts
+from seriatim.venue.file import VENUE_FILE
 from seriatim.venue.settings.declared import Declared
 from seriatim.venue.settings.venue_log import VenueLog
 from seriatim.venue.settings_files import CLOSED_FIX
@@ -141,6 +142,15 @@ class NodeLog(VenueLog):
                 fields = {it: each for it, each in value.items() if it != SECRETS}
                 tables[name.removeprefix("user/")] = {"key-file": f"{file.parent.name}/{file.name}", **fields}
         return tables
+
+
+def check_no_command_is_lost(store: SettingsStore) -> None:
+    """Without its venue file, a node admits the first API key and every local FIX client. Raises ConfigError."""
+    if any(each.author in (COMMAND, APPLY) for each in held_entries(read_single_node(store)).values()):
+        raise ConfigError(
+            f"{store.folder.with_name(VENUE_FILE)} is missing, so a start would undo what commands have changed; "
+            f"restore it, or delete {store.folder} to start without its users, API keys and FIX clients"
+        )
 
 
 def start_baseline(file: Mapping[str, Value], baseline: Baseline, settings: Settings) -> Baseline:

@@ -1,7 +1,7 @@
 """Applies a venue file to the log: first the access in one atomic change, and then the listing."""
 
 import threading
-from collections.abc import Mapping
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -13,12 +13,15 @@ from seriatim.auth._credentials import KINDS
 from seriatim.cluster.settings.differences import kind_of, public, reasons, title
 from seriatim.cluster.settings.gateways.entries import NOT_SHARED
 from seriatim.cluster.settings.planner import ABSENT, COMMAND, Baseline, Objection, Version
+from seriatim.cluster.settings.proposal import Proposal
 from seriatim.cluster.settings.reading import StoredBaseline
 from seriatim.cluster.settings.store import SettingsStore
 from seriatim.cluster.settings.table import SettingsNotHeld
+from seriatim.cluster.settings.users.files import PENDING_NOTE
 from seriatim.errors import ConfigError, NoAnswer, SeriatimError
 from seriatim.venue.settings.declared import Declared
 from seriatim.venue.settings.former import LISTING_NOTE, former_listing
+from seriatim.venue.settings.halts import HaltNote
 from seriatim.venue.settings.listing_plan import HeldListing, ListingOutcome
 from seriatim.venue.settings.listing_steps import calendar_of
 from seriatim.venue.settings.single_node import NodeLog, as_toml, start_baseline
@@ -39,6 +42,9 @@ class FileSync:
         self._listing_objections: dict[str, Objection] = {}
         self.is_held = True
         """False if the log's logic version had no settings, so that each process went by its file."""
+        self.is_read = False
+        """True once the log has the access of the accepted file."""
+        self.halts, self._members = HaltNote(store), list[SettingsStore]()
         self._access_lock, self._listing_lock = threading.RLock(), threading.Lock()
 
     @property
@@ -52,6 +58,25 @@ class FileSync:
         file = self.accepted
         has_listing = bool(file.listing) and self._listing.current.has_edits(file.listing)
         return has_listing or (bool(file.kinds) and self.access.current.has_edits(file.access))
+
+    def has_edited(self, kinds: Collection[str]) -> bool:
+        """True if the accepted file has changed or deleted an entry of these kinds since it was last applied."""
+        file = self.accepted.only(kinds)
+        baseline = self.access.current.only(lambda name: kind_of(name) in file.kinds)
+        known = {name: value for name, value in file.access.items() if baseline.listed(name)}
+        return not baseline.is_first and baseline.has_edits(known)
+
+    def announce(self, members: Sequence[SettingsStore]) -> None:
+        """Pass the edits of users and options to this machine's members before they start. Otherwise one that is
+        elected would admit a deleted user until the commit.
+        """
+        self._members, file = [*members], self.accepted.only(("user", "option"))
+        baseline = self.access.current.only(lambda name: kind_of(name) in file.kinds)
+        for store in members:
+            with suppress(OSError):  # a member also starts on a full disk
+                store.delete(PENDING_NOTE)
+                if self.has_edited(file.kinds):
+                    store.save(PENDING_NOTE, Proposal(file.access, self._author, baseline, is_start=True).as_json())
 
     def reload(self, file: Declared) -> None:
         """Check a whole file, and apply its access. Raises ConfigError, and then has written nothing; or NoAnswer."""
@@ -90,6 +115,10 @@ class FileSync:
         except SettingsNotHeld:
             self.access.set(Baseline({name: Version(value) for name, value in file.access.items()}, is_first=True))
             self.is_held = False
+        self.is_read = True
+        for store in self._members:
+            with suppress(OSError):
+                store.delete(PENDING_NOTE)
 
     def apply_listing(self, *, is_start: bool = False) -> None:
         """Send the accepted file's edits of the listing. After an error they are pending."""
@@ -104,10 +133,7 @@ class FileSync:
                 self._listing.set(replace(self._listing.current, is_first=False))
             return
         try:
-            interrupted = {*self._listing.current.expected}
-            self._finish(
-                file, self.log.change_listing(partial(self._plan_to_send, file, interrupted, is_start=is_start))
-            )
+            self._change_listing(file, partial(self._plan_to_send, file, is_start=is_start))
         except (SeriatimError, OSError) as error:
             edited = (name for name, value in file.listing.items() if (applied.get(name, ABSENT).value or {}) != value)
             self._listing_objections = dict.fromkeys(edited, Objection("pending", str(error)))
@@ -128,7 +154,7 @@ class FileSync:
             return outcome._replace(commands=calendars | outcome.commands)
 
         if self.accepted.kinds:
-            self._finish(self.accepted, self.log.change_listing(plan))
+            self._change_listing(self.accepted, plan)
         for name in sorted(replaced):
             log.warning("the venue file replaces what a command has set", entry=title(name))
 
@@ -154,17 +180,13 @@ class FileSync:
                 self.store.delete(LISTING_NOTE)
         return held.plan(file.listing, self._listing.current, self._author, is_start=is_start)
 
-    def _plan_to_send(
-        self, file: Declared, interrupted: set[str], held: HeldListing, *, is_start: bool
-    ) -> ListingOutcome:
-        while interrupted:  # an operator may have halted it since, so only an operator resumes it
-            if held.listed.ids.get(name := interrupted.pop()) in held.listed.halted:
-                log.error("an interrupted change may have left a halt; see `seriatim admin halt`", entry=title(name))
+    def _plan_to_send(self, file: Declared, held: HeldListing, *, is_start: bool) -> ListingOutcome:
         if (outcome := self._plan(file, held, is_start=is_start)).commands:
             self._listing.set(self._listing.current.expecting(outcome.baseline))
         return outcome
 
-    def _finish(self, file: Declared, outcome: ListingOutcome) -> None:
+    def _change_listing(self, file: Declared, plan: Callable[[HeldListing], ListingOutcome]) -> None:
+        outcome = self.log.change_listing(plan, self.halts.sending)
         self._listing.set(outcome.baseline)
         self._listing_objections = outcome.objections
         has_assets = any(kind_of(name) == "asset" for name in file.listing)

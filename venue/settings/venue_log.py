@@ -5,7 +5,8 @@ import threading
 import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -27,6 +28,7 @@ CONNECT_TIMEOUT_S, CALL_TIMEOUT_S = 3.0, 60.0
 ELECTION_TIMEOUT_S = 5.0
 """Time for which a call waits for a leader."""
 LEASE_TIMEOUT_S, RENEWAL_S, RETRY_S = 20.0, 3.0, 0.1
+PLANS_MAX = 3
 
 
 class VenueLog(ABC):
@@ -66,18 +68,32 @@ class VenueLog(ABC):
         revisions = self._revisions({})
         return HeldListing(self.listed(self.call("lease listing", holder="", keeps=False)[position]), revisions)
 
-    def change_listing(self, plan: Callable[[HeldListing], ListingOutcome]) -> ListingOutcome:
-        """Plan, send the commands and record their revisions, while no other host does."""
+    def change_listing(
+        self,
+        plan: Callable[[HeldListing], ListingOutcome],
+        sending: Callable[[Mapping[str, Sequence[Command]]], AbstractContextManager[object]] = nullcontext,
+    ) -> ListingOutcome:
+        """Plan, send the commands within `sending`, and record their revisions, while no other host does."""
         outcome = plan(self.listing())
         if outcome.commands or outcome.changes or outcome.objections:
             with self._lease():
-                outcome = plan(self.listing("executed seq"))
-                if outcome.commands:
-                    self.send(outcome.commands, self._await_lease)
+                if (outcome := self._plan_current(plan)).commands:
+                    with sending(outcome.commands):
+                        self.send(outcome.commands, self._await_lease)
                 self._revisions(outcome.changes)
         return outcome
 
-    def send(self, commands: Mapping[str, Sequence[Command]], renew: Callable[[], None] = lambda: None) -> None:
+    def _plan_current(self, plan: Callable[[HeldListing], ListingOutcome]) -> ListingOutcome:
+        """A command takes no lease, so plan again if one has changed an entry that is to be written."""
+        held = self.listing("executed seq")
+        for _ in range(PLANS_MAX):
+            outcome, planned = plan(held), held.listed
+            held = replace(held, listed=(now := self.listed(self._await_lease())))
+            if now.ids == planned.ids and all(now.values.get(it) == planned.values.get(it) for it in outcome.commands):
+                return outcome
+        raise NoAnswer("commands keep changing the instruments, fees or calendars; try again")
+
+    def send(self, commands: Mapping[str, Sequence[Command]], renew: Callable[[], object] = lambda: None) -> None:
         """Send the commands of each entry."""
         renewed_at = time.monotonic()
         with operator_client(self.operator()) as client:
@@ -99,12 +115,14 @@ class VenueLog(ABC):
             return Settings(1, self.call("listing revisions", changes=changes)["entries"])
         return Settings()
 
-    def _await_lease(self) -> None:
+    def _await_lease(self) -> int:
+        """Take or renew the lease, and return the `listing seq`."""
         deadline = time.monotonic() + LEASE_TIMEOUT_S
-        while not self.call("lease listing", holder=self._holder, keeps=True)["is_granted"]:
+        while not (lease := self.call("lease listing", holder=self._holder, keeps=True))["is_granted"]:
             if time.monotonic() > deadline:
                 raise NoAnswer("another host is changing the instruments, fees or calendars; try again")
             time.sleep(RETRY_S)
+        return lease["listing seq"]
 
     @contextmanager
     def _lease(self) -> Iterator[None]:

@@ -43,7 +43,7 @@ class FileWatch:
     ) -> None:
         self._path, self._sync, self._read, self._local, self._catch_up = path, sync, read, local, catch_up
         self.differences: list[Difference] = []
-        self._file, self._faults = sync.accepted, list[Difference]()
+        self._file, self._faults, self._halts = sync.accepted, list[Difference](), list[Difference]()
         self._stamps: object = None
         self._inputs: object = None
         """Those of the last comparison, if that was complete."""
@@ -104,9 +104,10 @@ class FileWatch:
                 self._file, self._faults = self._sync.accepted, [Difference("the file", "invalid", str(error))]
             self._stamps = stamps
         (settings, seq), file, objections = self._local(), self._file, self._sync.objections
-        if (
-            inputs := (file, self._faults, settings.revision, seq, objections, accepted := self._sync.accepted)
-        ) == self._inputs:
+        with suppress(NoAnswer):
+            self._halts = self._sync.halts.differences(lambda: self._sync.log.listing("executed seq").listed)
+        faults, accepted = [*self._faults, *self._halts], self._sync.accepted
+        if (inputs := (file, faults, settings.revision, seq, objections, accepted)) == self._inputs:
             return
         self._inputs = None
         kinds = [kind for kind in ACCESS_KINDS if kind in file.kinds]
@@ -120,7 +121,7 @@ class FileWatch:
                 found += HeldListing(self._sync.log.listed(seq)).differences(file.listing)
             self._inputs = inputs if seq >= 0 or "instrument" not in file.kinds else None
         finally:
-            self._publish(with_objections([*self._faults, *found], objections))
+            self._publish(with_objections([*faults, *found], objections))
 
     def _publish(self, found: list[Difference]) -> None:
         known, self.differences = {*self.differences}, found

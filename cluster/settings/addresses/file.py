@@ -23,8 +23,9 @@ from seriatim.cluster.settings.addresses.entries import (
 )
 from seriatim.cluster.settings.addresses.text import updated
 from seriatim.cluster.settings.addresses.view import FileEdits, Membership
-from seriatim.cluster.settings.differences import reasons
+from seriatim.cluster.settings.differences import Difference, compare, reasons, report, with_objections
 from seriatim.cluster.settings.keeper import SettingsKeeper
+from seriatim.cluster.settings.planner import Value, Version
 from seriatim.cluster.settings.table import Changes, Settings
 from seriatim.errors import ConfigError
 
@@ -43,6 +44,9 @@ class AddressFile:
         self._keeper, self._addresses = keeper, keeper.service.addresses
         self._is_member = any(member.id == keeper.node_id for member in keeper.cluster.members)
         self._written: object = None
+        self.differences: list[Difference] = []
+        """Those that stay because the file cannot be written."""
+        keeper.service.file_reports.append(lambda: [report(str(keeper.cluster.file), self.differences)])
         self._held = 0, Nodes()
         self._no_removals_at = time.monotonic()
         self._addresses.settings = lambda: keeper.current
@@ -125,6 +129,7 @@ class AddressFile:
 
     def _write(self, file: Path, text: str, edits: FileEdits, held: Nodes) -> None:
         nodes, revision = edits.effective(held), last_revision(held)
+        self.differences = []
         # A member that shares the file may be ahead. A removed node leaves the file to the others.
         if not text or edits.revision > revision or edits.own_id not in nodes:
             return
@@ -134,9 +139,15 @@ class AddressFile:
         except (ConfigError, OSError) as error:
             if isinstance(error, FolderBusy) or (isinstance(error, OSError) and error.errno not in READ_ONLY):
                 raise
+            logged = {name: Version(value) for name, value in _values(nodes).items()}
+            self.differences = with_objections(compare(_values(edits.listed), logged, ["node"]), {})
             log.warning(
                 "cannot update the cluster file; the cluster's addresses apply", error=str(error), revision=revision
             )
+
+
+def _values(nodes: Nodes) -> dict[str, Value]:
+    return {f"node/{node_id}": entry["addresses"] for node_id, entry in nodes.items()}
 
 
 def _replace(file: Path, old_text: str, new_text: str) -> None:

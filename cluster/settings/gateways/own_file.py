@@ -5,11 +5,15 @@ from dataclasses import dataclass, field
 
 from seriatim.auth._credentials import client_fingerprint
 from seriatim.cluster.settings.differences import LOCAL
-from seriatim.cluster.settings.gateways.entries import entries_of
-from seriatim.cluster.settings.planner import SECRETS, Baseline, Value, Version
+from seriatim.cluster.settings.gateways.entries import entries_of, entry_of, value_of
+from seriatim.cluster.settings.planner import REMOVAL, SECRETS, Baseline, Objection, Value, Version
 from seriatim.cluster.settings.proposal import Outcome, Proposal
-from seriatim.cluster.settings.table import Settings
+from seriatim.cluster.settings.table import Changes, Settings
 from seriatim.errors import ConfigError
+
+SHARED = Objection("conflict", "it is valid at every gateway, so this edit needs `seriatim admin settings apply`")
+OUTDATED = {REMOVAL: -1}
+"""Revisions that no entry has, so that only an edit's withdrawals apply."""
 
 
 @dataclass(frozen=True, slots=True, repr=False)
@@ -31,6 +35,8 @@ class OwnFile:
     """The names in `old` whose edits were not applied."""
     tables: Mapping[str, Value] = field(default_factory=dict[str, Value])
     """The other fields of each name."""
+    old_tables: Mapping[str, Value] = field(default_factory=dict[str, Value])
+    """Those at the last report, if they were edited since."""
     place: str = "a gateway of release 0.4.0"
     is_start: bool = False
 
@@ -44,7 +50,7 @@ class OwnFile:
                 f"`seriatim admin {self.kind}`, not in this file"
             )
         pinned = {each for name, each in self.new.items() if name in entries and entries[name].pinned_at}
-        return Proposal(
+        own = Proposal(
             {f"{self.kind}/{name}": self._value(name, each) for name, each in self.new.items()},
             self.place,
             self._baseline(),
@@ -53,6 +59,30 @@ class OwnFile:
             gateway_user=self.user,
             protected=[f"revoked/{each}" for each in (*shared, *self._of_other_users(settings))],
         ).plan(settings)
+        shared_changes, conflicts = self._plan_shared(settings.changed(own.changes))
+        objections = dict.fromkeys(conflicts, SHARED) | own.objections
+        return own._replace(changes=own.changes | shared_changes, objections=objections)
+
+    def _plan_shared(self, settings: Settings) -> tuple[Changes, Collection[str]]:
+        """The changes and conflicts for credentials that every gateway serves. Such a file grants nothing beyond its
+        own gateway, and withdraws only with the operator's key. The gateway itself honours `disabled`.
+        """
+        file, baseline, conflicts = dict[str, Value](), Baseline(), list[str]()
+        for own_name in sorted({*self.old_tables, *self.waiting} & self.tables.keys()):
+            entry, table = entry_of(settings, name := f"{self.kind}/{own_name}"), self.tables[own_name]
+            overridden = {each.replace("_", "-") for each in entry.table or ()} - {"disabled"}
+            old, new, held = (
+                {SECRETS: entry.fingerprints} | {it: each for it, each in value.items() if it in overridden}
+                for value in (self.old_tables.get(own_name, table), table, value_of(entry) or {})
+            )
+            if old != new and not self.user:
+                file[name], baseline.applied[name] = new, Version(old, OUTDATED)
+            elif new != held and (old != new or own_name in self.waiting):
+                conflicts.append(name)
+        if not file:
+            return {}, conflicts
+        outcome = Proposal(file, self.place, baseline, is_start=True).plan(settings)
+        return outcome.changes, [*conflicts, *outcome.objections]
 
     def _value(self, name: str, fingerprint: str) -> Value:
         return {**self.tables.get(name, {}), SECRETS: [fingerprint], LOCAL: True}

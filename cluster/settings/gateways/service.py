@@ -19,7 +19,7 @@ from seriatim.auth._credentials import FINGERPRINT_BYTES, KINDS
 from seriatim.cluster.peer_service.calls import Call, Caller, Handler, is_administrator, is_member
 from seriatim.cluster.peer_service.protocol import Fields, PeerError
 from seriatim.cluster.settings.calls import commit
-from seriatim.cluster.settings.differences import Difference, kind_of, report
+from seriatim.cluster.settings.differences import STATES, Difference, kind_of, report
 from seriatim.cluster.settings.gateways.own_file import OwnFile
 from seriatim.cluster.settings.gateways.view import POLL_S, view_of
 from seriatim.cluster.settings.keeper import UPDATE_TIMEOUT_S, SettingsKeeper
@@ -31,6 +31,7 @@ APPLY_TIMEOUT_S = 1.5
 """Time in which a gateway applies a response and polls again. After that it counts as gone."""
 EDIT_TIMEOUT_S = 3.0
 DESCRIPTION = "id", "kind", "host", "listen", "version"
+OPTIONAL_EDIT_FIELDS = "waiting", "tables", "old_tables", "place", "is_start"
 
 
 @dataclass(slots=True)
@@ -108,6 +109,7 @@ class GatewayService:
             Difference(str(name), state, str(text)) for name, state, text in call.fields.get("differences", ())
         ]
         file_report = report(str(call.fields.get("place")), differences)
+        file_report["counts"] = {it: int(each) for it, each in call.fields.get("counts", {}).items() if it in STATES}
         poll = _Poll(description | {"user": call.caller.user, "revision": revision}, file_report)
         with self._polled:
             self._connected()
@@ -123,7 +125,7 @@ class GatewayService:
     def _edit(self, call: Call) -> Fields:
         fields, settings = call.fields, self._current()
         gateway, old, new = fields["gateway"], _checked(fields["old"]), _checked(fields["new"])
-        more = {name: fields[name] for name in ("waiting", "tables", "place", "is_start") if name in fields}
+        more = {name: fields[name] for name in OPTIONAL_EDIT_FIELDS if name in fields}
         file = OwnFile(KINDS[gateway["kind"]], call.caller.user, old, new, fields["pins"], fields["restorable"], **more)
         if not settings.revision or fields.get("only_reads"):
             return self._response(settings, file.kind, new)

@@ -21,7 +21,7 @@ from seriatim.schemas import AssignedKind, Roles
 
 OPERATOR = ""
 KEYS_UNKNOWN = "keys unknown"
-"""Marks a user that was removed before the log held settings."""
+"""Marks a user that was removed before the log held settings. Only members of release 0.4.0 tell it from true."""
 OWNED = {"accounts": "accounts", "self-trade-groups": "groups"}
 """The field of an entry for each list of numbers in a users file."""
 ROLE_NAMES = {1 << bit: str(1 << bit) for bit in range(8)} | {int(role): name for name, role in ROLES.items()}

@@ -22,6 +22,8 @@ from seriatim.config import NodeConfig
 log = Log("seriatim.node")
 
 NOTE, FORMER_NOTE = "member-files", "user-files"
+PENDING_NOTE = "venue-pending"
+"""The users and options of a venue file, as a proposal, from the start of `seriatim up` until it has committed them."""
 
 
 class UserFiles:
@@ -38,6 +40,7 @@ class UserFiles:
         self._lock = threading.Lock()
         self._is_pending = True
         """True until the files that were read at the start are applied."""
+        self._has_pending_note = False
         self._objections: dict[str, Objection] = {}
         self._compared: tuple[object, list[Difference]] = None, []
         self._baseline = self._load_baseline()
@@ -52,10 +55,18 @@ class UserFiles:
     def effective(self, settings: Settings) -> NodeConfig:
         """The member's config with the users and options that apply under these settings."""
         if not settings.revision:
-            settings = self.first_settings(dict(settings.entries), ())
-        elif self._is_pending:
+            return self._with_settings(self.first_settings(dict(settings.entries), ()))
+        if self._is_pending:
             settings = settings.changed(self._proposal(self._config, is_start=True).plan(settings).changes)
+        if note := self._keeper.store.load(PENDING_NOTE):
+            settings = settings.changed(Proposal.from_json(note).plan(settings).changes)
+        self._has_pending_note = bool(note)
         return self._with_settings(settings)
+
+    @property
+    def is_outdated(self) -> bool:
+        """True if the last result of `effective` has edits of the venue file that are no longer pending."""
+        return self._has_pending_note and not self._keeper.store.load(PENDING_NOTE)
 
     def first_settings(self, seed: Changes, removed_users: Iterable[str]) -> Settings:
         """The settings with which a log begins: the seed, and the names in the files that it has never had."""

@@ -18,6 +18,8 @@ from seriatim.errors import ConfigError, NoAnswer
 SERVERS, GATEWAYS = ("up", "node", "standby", "recorder"), ("http", "fix", "grpc")
 """Kinds of processes, in the order of a reload: a key must be accepted before a gateway uses it."""
 TIMEOUT_S = 20.0
+UP_TIMEOUT_S = 3 * TIMEOUT_S
+"""`seriatim up` also commits its file, may wait for another host, and reloads all its processes."""
 
 
 class Outcome(NamedTuple):
@@ -81,20 +83,21 @@ def apply(change: Change, processes: Sequence[LocalProcess]) -> list[Outcome]:
     return outcomes
 
 
-def write_files(file: Path, writes: Writes) -> None:
-    """Write `file` and its companions, but not during another change. Raises OSError."""
+def write_files(file: Path, writes: Writes) -> list[Path]:
+    """Write `file` and its companions, but not during another change. Return the changed ones. Raises OSError."""
     with locked(file.resolve().parent):
-        for path, content in writes.items():
-            if content != _content(path):
-                _write(path, content)
+        changed = [path for path, content in writes.items() if content != _content(path)]
+        for path in changed:
+            _write(path, writes[path])
+    return changed
 
 
 def reload_processes(
     aeron_dir: str, cluster_file: Path | None, kinds: Container[str] = SERVERS + GATEWAYS
 ) -> list[Outcome]:
-    """Reload the `venue_processes` of these kinds."""
+    """Reload the `venue_processes` of these kinds, but not a venue file, which may have edits that are not due yet."""
     processes = venue_processes(aeron_dir, cluster_file and str(cluster_file))
-    return [reload_process(process) for process in processes if process.kind in kinds]
+    return [reload_process(it, "follow" if it.kind == "up" else "reload") for it in processes if it.kind in kinds]
 
 
 def _change_file(change: Change, file: Path, readers: Sequence[LocalProcess]) -> list[Outcome]:
@@ -132,15 +135,14 @@ def _change_venue_file(change: Change, supervisor: LocalProcess) -> list[Outcome
             writes = change.key_writes(path_in(file.parent, "key-file", name))
         case _:
             return [Outcome(str(file), "not found", f"there is no entry {change.name!r}")]
-    changed = [Outcome(str(path), "changed") for path, content in writes.items() if content != _content(path)]
-    write_files(file, writes)
+    changed = [Outcome(str(path), "changed") for path in write_files(file, writes)]
     return [*changed, reload_process(supervisor, "reload keys")]
 
 
 def reload_process(process: LocalProcess, request: str = "reload") -> Outcome:
     """Reload one process. It responds with the edits that it has left."""
     try:
-        if left := process.request(request, TIMEOUT_S):
+        if left := process.request(request, UP_TIMEOUT_S if process.kind == "up" else TIMEOUT_S):
             return Outcome(str(process), "failed", f"it has applied all but these: {left}")
     except (ConfigError, NoAnswer) as error:
         return Outcome(str(process), "failed", str(error))

@@ -13,6 +13,9 @@ from typing import Any
 
 from seriatim.errors import ConfigError
 
+VALUE = r"""\[[^\]]*\]|"(?:[^"\\\n]|\\.)*"|'[^'\n]*'|[^\s#]+"""
+"""Matches a flat array, a string on one line, or a bare value."""
+
 
 def with_table(text: str, path: Sequence[str], table: Mapping[str, Any]) -> str:
     """Append a table of strings, numbers and lists. Raises ConfigError."""
@@ -22,21 +25,17 @@ def with_table(text: str, path: Sequence[str], table: Mapping[str, Any]) -> str:
 
 def with_string(text: str, path: Sequence[str], key: str, value: str) -> str:
     """Set a string in a table. Raises ConfigError."""
-    before, body, after = _split(text, path)
-    assignment = rf"""(?m)^([ \t]*["']?{re.escape(key)}["']?[ \t]*=[ \t]*)("(?:[^"\\\n]|\\.)*"|'[^'\n]*')"""
-    body, count = re.subn(assignment, lambda match: match[1] + _encode(value), body)
-    added = "" if count else f"{key} = {_encode(value)}\n"
-    return _checked(text, before + body + added + after, path, _descend(tomllib.loads(text), path) | {key: value})
+    return with_replaced(text, path, _descend(tomllib.loads(text), path) | {key: value})
 
 
 def with_replaced(text: str, path: Sequence[str], table: Mapping[str, Any]) -> str:
     """Replace a table where it stands. Its unchanged lines and its comments stay. Raises ConfigError."""
     (before, body, after), old = _split(text, path), _descend(tomllib.loads(text), path)
     for key in (key for key in old | dict(table) if old.get(key) != table.get(key)):
-        line = f"{key} = {_encode(table[key])}" if key in table else ""
-        assignment = rf"""(?m)^[ \t]*["']?{re.escape(key)}["']?[ \t]*=[ \t]*(\[[^\]]*\]|"[^"\n]*"|[^\s#]+)"""
-        body, count = re.subn(assignment, lambda _, line=line: line, body)
-        body += "" if count else f"{line}\n"
+        value = _encode(table[key]) if key in table else ""
+        assignment = rf"""(?m)^([ \t]*["']?{re.escape(key)}["']?[ \t]*=[ \t]*)({VALUE})"""
+        body, count = re.subn(assignment, lambda match, value=value: value and match[1] + value, body)
+        body += f"{key} = {value}\n" if value and not count else ""
     return _checked(text, before + body + after, path, table)
 
 

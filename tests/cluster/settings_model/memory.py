@@ -135,7 +135,7 @@ class MemoryCluster:
         self._observed: tuple[object, Access] = None, Access(base, {})
         log.update(lambda _: {name: self._declared(base).access[name] for name in self._options})
         if scenario.local == "own file":
-            self._notes = [Notes(None, self._kinds[0], fingerprints(base, self._kinds[0])) for _ in HOSTS]
+            self._notes = [Notes(None, self._kinds[0], fingerprints(base, self._kinds[0]), {}) for _ in HOSTS]
         elif scenario.local:
             entries = self._declared(base).access.items()
             fields = {"pinned_at": 0, "secret": "", "table": None}
@@ -234,14 +234,16 @@ class MemoryCluster:
         notes, (kind,), log, is_start = self._notes[request.host], self._kinds, self._log, request.action == "start"
         listed, restorable = fingerprints(request.facts, kind), [] if is_start else notes.dropped
         tables = {own_name(name): public(value) for name, value in self._declared(request.facts).access.items()}
-        edit = OwnFile(kind, "", notes.baseline, listed, notes.view.pins, restorable, notes.waiting, tables)
+        edit = OwnFile(
+            kind, "", notes.baseline, listed, notes.view.pins, restorable, notes.waiting, tables, notes.edited(tables)
+        )
         log.point(False)
         outcome = commit(
             log.update, replace(edit, place=f"host {request.host}", is_start=is_start).plan, is_trial=False
         )
         self._accepted[request.host] = request.facts
         log.point(False)
-        notes.advance(listed, [*map(own_name, outcome.objections)])
+        notes.advance(listed, tables, [*map(own_name, outcome.objections)])
 
     def _apply(self, file: Declared) -> None:
         if file.listing and self._log.listing().plan(file.listing, None, APPLY).refusals:

@@ -2,6 +2,7 @@
 
 import json
 import shutil
+import sys
 from collections.abc import Iterator
 from pathlib import Path
 from unittest.mock import patch
@@ -9,10 +10,12 @@ from unittest.mock import patch
 import pytest
 
 from seriatim import Client, ClientConfig
+from seriatim._reload.apply import reload_processes
 from seriatim.errors import Disconnected, FixLogonRefused, LogonRefused
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.http.keys import hash_of
 from seriatim.metrics.counters import counts
+from seriatim.venue.settings_files import venue_table
 from tests.cluster.hosts import Host, Hosts, request
 from tests.command_line import output_of, run_main, run_process
 from tests.waiting import TIMEOUT_S, wait_for
@@ -21,6 +24,19 @@ pytestmark = pytest.mark.system
 
 OAK = "[instrument.OAK]\ntick-size = 0.01\nlot-size = 1\n"
 NAMES = "ann", "bob", "bot", "new", "FIRM", "other"
+LATE_COMMIT = """
+import os, time
+from seriatim.__main__ import main
+from seriatim.venue.settings.sync import FileSync
+
+def start_late(self, start=FileSync.start_access):
+    for _ in range(1_200):
+        time.sleep(0 if os.path.exists("commit") else 0.1)
+    start(self)
+
+FileSync.start_access = start_late
+main()
+"""
 
 
 def secret(name: str) -> str:
@@ -155,6 +171,60 @@ def test_a_refused_file_changes_nothing_and_a_new_credential_means_the_same_on_e
     second.run("publish news hello")
     assert "hello" in run_process("subscribe", "news", "--count=1", "--aeron-dir", second.host.aeron_dir).stdout
     assert "OAK" in second.run("book")
+    for line in ("sink parquet --to tables --once", f"journal play {first.host.folder}/journal --speed max"):
+        result = run_process(*line.split(), "--aeron-dir", second.host.aeron_dir)
+        assert result.returncode == 0, result.stderr
+    assert any(Path("tables").rglob("*.parquet"))
+
+
+def test_a_start_gives_no_access_that_its_file_has_withdrawn_while_the_commit_is_late(hosts: Hosts):
+    (venue := Operator(hosts.create(start=False))).start(OAK + user("ann") + user("bob") + key("bot"))
+    venue.host.stop()
+    venue.file.write_text(OAK + user("ann") + key("bot", "read"))
+    with patch("tests.cluster.hosts.SERIATIM", [sys.executable, "-P", "-c", LATE_COMMIT]):
+        venue.host.start(wait=False)
+    hosts.await_voters(1)
+    assert (venue.logs_on("ann"), venue.logs_on("bob"), "bob" in venue.shown()) == (True, False, True)
+    assert venue.order("bot") == 0
+    Path("commit").touch()
+    assert wait_for(lambda: venue.order("bot")) == 403
+    venue.run("admin user add bob other.key")
+    assert venue.logs_on("bob", "other")
+
+
+def test_an_own_file_withdraws_a_scope_after_it_was_applied(hosts: Hosts):
+    def write(*scopes: str) -> None:
+        table = key("bot").replace("http.", "").replace('["trade"]', json.dumps(scopes))
+        own.write_text(venue_table(own.parent) + table)
+
+    own = (venue := Operator(hosts.create(start=False))).host.folder / "http.toml"
+    write("trade", "operate")
+    venue.start(OAK)
+    venue.run(f"admin settings apply {own}")
+    write("trade")
+    venue.run("admin reload")
+    assert venue.shown()["bot"]["settings"] == {"scopes": ["read", "trade"]}
+    venue.host.stop()
+    write("read")
+    venue.host.start()
+    wait_for(lambda: venue.shown()["bot"]["settings"] == {"scopes": ["read"]})
+    write("trade")
+    assert "settings apply" in venue.run("admin reload", 1)
+    assert venue.order("bot") == 403
+
+
+def test_a_missed_rotation_of_the_operators_key_applies_no_staged_edit(hosts: Hosts):
+    (venue := Operator(hosts.create(start=False))).start(OAK + user("ann"))
+    venue.file.write_text(OAK)
+    assert {each.result for each in reload_processes(venue.host.aeron_dir, venue.host.file)} == {"reloaded"}
+    assert venue.logs_on("ann")
+
+
+def test_a_cluster_file_that_cannot_follow_the_log_is_reported(hosts: Hosts):
+    (venue := Operator(hosts.create())).host.file.chmod(0o444)
+    hosts.join("--standby", start=False)
+    wait_for(lambda: venue.metric() == {"unlisted": 1})
+    assert "cluster.toml: node" in venue.run(f"doctor {venue.host.folder}")
 
 
 def test_a_single_nodes_commands_outlast_a_restart_a_restore_and_its_growth(hosts: Hosts):
@@ -175,6 +245,9 @@ def test_a_single_nodes_commands_outlast_a_restart_a_restore_and_its_growth(host
     assert Path("ann.key").read_text().strip() == secret("other")
 
     host.stop()
+    venue.file.unlink()
+    assert "venue.toml is missing" in run_process("up", host.folder, "--aeron-dir", host.aeron_dir).stderr
+    venue.file.write_text(text)
     stored = b"".join(each.read_bytes() for each in (host.folder / "journal").iterdir() if each.is_file())
     assert not any(form in stored for form in (b"long-secret", b"long-secret".hex().encode()))
     for name in ("journal", "journal-public", "log"):

@@ -42,8 +42,10 @@ def report_seed_or_crash(seed: int) -> Result:
 def test_the_results_of_several_workers_keep_their_seeds_even_if_one_dies(monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr("seriatim.tools.drill.damage.SEEDS_PER_WORKER_MIN", 3)
     monkeypatch.setattr("seriatim.tools.drill.damage.checker.check_seed", report_seed_or_crash)
+    monkeypatch.delenv("PYTHONSAFEPATH", raising=False)
     texts = [0, 1, "crash: the process was killed", 3, 4, 5, 6]
     assert damage_drill(range(7))["problems"] == [f"seed {seed} (): {text}" for seed, text in enumerate(texts)]
+    assert "PYTHONSAFEPATH" not in os.environ
 
 
 @pytest.fixture(scope="module")

@@ -6,7 +6,7 @@ import time
 from collections import Counter
 from collections.abc import Callable, Generator
 from concurrent.futures.process import BrokenProcessPool, ProcessPoolExecutor
-from contextlib import AbstractContextManager, ExitStack, closing
+from contextlib import AbstractContextManager, ExitStack, closing, contextmanager
 from itertools import cycle, islice
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -93,16 +93,28 @@ def _results(seeds: range) -> Generator["Result", None, None]:
         yield from map(next, islice(cycle(workers), len(seeds)))
 
 
+@contextmanager
+def _safe_path() -> Generator[None, None, None]:
+    """Keep the working directory off the path of new interpreters. multiprocessing cannot be given the option -P."""
+    with ExitStack() as stack:
+        if not os.environ.get("PYTHONSAFEPATH"):
+            os.environ["PYTHONSAFEPATH"] = "1"
+            stack.callback(os.environ.pop, "PYTHONSAFEPATH")
+        yield
+
+
 def _worker_results(seeds: range) -> Generator["Result", None, None]:
     """Check the seeds in a child process, and start a new one whenever a fault kills it."""
     from seriatim.tools.drill.damage.checker import Result, check_seed  # noqa: PLC0415 - loads the engine
 
-    os.environ["PYTHONSAFEPATH"] = "1"  # multiprocessing runs `python -c`, and cannot be given the option -P
     while seeds:
         with memory_folder() as folder:
-            pool = ProcessPoolExecutor(1, multiprocessing.get_context("spawn"), os.chdir, (folder,))
+            with _safe_path():  # the resource tracker starts here
+                pool = ProcessPoolExecutor(1, multiprocessing.get_context("spawn"), os.chdir, (folder,))
             try:
-                for result in pool.map(check_seed, seeds):
+                with _safe_path():
+                    results = pool.map(check_seed, seeds)
+                for result in results:
                     seeds = seeds[1:]
                     yield result
             except BrokenProcessPool:
