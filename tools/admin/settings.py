@@ -2,7 +2,7 @@
 
 import json
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 from functools import cache
@@ -22,6 +22,7 @@ from seriatim.cluster.settings.proposal import Proposal
 from seriatim.cluster.settings.reports import venue_file_report
 from seriatim.cluster.settings.table import Settings
 from seriatim.config import IPC, ClientConfig
+from seriatim.engine import Command
 from seriatim.errors import ConfigError, OperationIncomplete, SeriatimError
 from seriatim.tools.admin.local_node import LocalNode
 from seriatim.tools.admin.reload import change_options
@@ -30,6 +31,7 @@ from seriatim.tools.options.connection import connection_config
 from seriatim.tools.options.shared import FILE, option, tls_ca_option
 from seriatim.tools.options.venue_file import command_named
 from seriatim.venue.settings.declared import Declared, read_declared
+from seriatim.venue.settings.halts import HALTED, halted_by
 from seriatim.venue.settings.venue_log import ClusterLog, VenueLog
 
 DIFFERENCE_EXIT_CODE = 3
@@ -161,7 +163,7 @@ def apply(*, path: Path, as_json: bool, **options: Any) -> None:
         objections = {}
         try:
             if file.listing:
-                outcome = venue.log.change_listing(lambda held: held.plan(file.listing, None, APPLY))
+                outcome = venue.log.change_listing(lambda held: held.plan(file.listing, None, APPLY), _naming_halts)
                 applied, objections = [*applied, *outcome.commands], outcome.objections
         except SeriatimError as error:
             raise OperationIncomplete(f"the credentials are applied, but not the whole listing: {error}") from error
@@ -178,11 +180,22 @@ def apply(*, path: Path, as_json: bool, **options: Any) -> None:
         raise OperationIncomplete(f"the file is applied, except for: {'; '.join(left)}")
 
 
+@contextmanager
+def _naming_halts(commands: Mapping[str, Sequence[Command]]) -> Iterator[None]:
+    try:
+        yield
+    except (SeriatimError, KeyboardInterrupt):
+        for name in sorted(halted_by(commands)):
+            click.echo(f"The {title(name)} may be left halted; repeat this command, and then resume it.", err=True)
+        raise
+
+
 def _explained(differences: list[Difference], path: Path) -> list[Difference]:
     """The differences, with the causes that only the `seriatim up` which reads the file knows."""
     reports = (venue_file_report(each) for each in local_processes() if each.kind == "up" and each.reads(path))
     known = {each["name"]: Difference(**each) for report in reports for each in report["differences"]}
-    return with_objections((known.get(each.name, each) for each in differences), {})
+    halts = {each for each in known.values() if each.detail == HALTED}
+    return with_objections(halts.union(known.get(each.name, each) for each in differences), {})
 
 
 def _apply_access(venue: Target, file: Declared, path: Path) -> tuple[list[str], list[Outcome]]:

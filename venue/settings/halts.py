@@ -17,6 +17,11 @@ NOTE = "venue-halts"
 HALTED = "an interrupted change has left it halted; resume it with `seriatim admin halt --resume`"
 
 
+def halted_by(commands: Mapping[str, Sequence[Command]]) -> set[str]:
+    """The entries whose commands include a halt."""
+    return {name for name, steps in commands.items() if any(isinstance(each, SetHalt) for each in steps)}
+
+
 class HaltNote:
     """The entries that a venue file's changes may have left halted. Thread-safe."""
 
@@ -27,7 +32,7 @@ class HaltNote:
     @contextmanager
     def sending(self, commands: Mapping[str, Sequence[Command]]) -> Iterator[None]:
         """Note the halts among these commands, until the context ends without an error."""
-        halted = {name for name, steps in commands.items() if any(isinstance(each, SetHalt) for each in steps)}
+        halted = halted_by(commands)
         with self._lock:
             self._set(self._names | halted)
             yield

@@ -9,12 +9,15 @@ from unittest.mock import patch
 
 import pytest
 
-from seriatim import Client, ClientConfig
+from seriatim import Client, ClientConfig, administer
 from seriatim._reload.apply import reload_processes
-from seriatim.errors import Disconnected, FixLogonRefused, LogonRefused
+from seriatim.cluster.settings.store import SettingsStore
+from seriatim.engine import SetHalt
+from seriatim.errors import Disconnected, FixLogonRefused, LogonRefused, NoAnswer
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.http.keys import hash_of
 from seriatim.metrics.counters import counts
+from seriatim.venue.settings import halts
 from seriatim.venue.settings_files import venue_table
 from tests.cluster.hosts import Host, Hosts, request
 from tests.command_line import output_of, run_main, run_process
@@ -218,6 +221,26 @@ def test_a_missed_rotation_of_the_operators_key_applies_no_staged_edit(hosts: Ho
     venue.file.write_text(OAK)
     assert {each.result for each in reload_processes(venue.host.aeron_dir, venue.host.file)} == {"reloaded"}
     assert venue.logs_on("ann")
+
+
+def test_a_halt_that_an_interrupted_change_has_left_is_named(hosts: Hosts):
+    def fail_after_halt(client, command):
+        administer(client, command)
+        if isinstance(command, SetHalt):
+            raise NoAnswer("the leader is gone")
+
+    (venue := Operator(hosts.create(start=False))).start(OAK)
+    funded = 'base = "OAK"\nquote = "USD"\n[asset.OAK]\ndecimals = 0\n[asset.USD]\ndecimals = 2\n'
+    Path("funded.toml").write_text(OAK.replace("0.01", "0.1") + funded)
+    with patch("seriatim.venue.settings.venue_log.administer", fail_after_halt):
+        assert "OAK may be left halted" in venue.run("admin settings apply funded.toml", 1)
+    venue.host.stop()
+    SettingsStore(venue.host.folder / "journal").save(halts.NOTE, ["instrument/OAK"])  # as if a reload had done that
+    venue.host.start()
+    wait_for(lambda: "pending" in venue.metric())
+    assert "OAK: pending" in venue.run(f"admin settings diff {venue.file} --exit-code", 3)
+    venue.run("admin halt OAK --resume")
+    wait_for(lambda: "pending" not in venue.metric())
 
 
 def test_a_cluster_file_that_cannot_follow_the_log_is_reported(hosts: Hosts):
