@@ -173,5 +173,5 @@ def test_status_names_the_disk_of_a_stalled_member(own: dict, seen: dict, cause:
         {"id": 2, "responds": True, "state": "stalled", "age_ms": 4_000} | own,
     ]
     summary = {"leader": 1, "term": 1, "voters": [1, 2], "learners": [], "logic_version": 8}
-    show_status(summary | {"members": members, "standbys": []})
+    show_status(summary | {"members": [each | {"peer": "host:1"} for each in members], "standbys": []})
     assert cause in capsys.readouterr().out
