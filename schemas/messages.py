@@ -1,4 +1,4 @@
-"""Generated from seriatim.sbeir by `python -m seriatim.schemas.generate`; do not edit. Schema 5301, version 7."""
+"""Generated from seriatim.sbeir by `python -m seriatim.schemas.generate`; do not edit. Schema 5301, version 8."""
 
 import decimal
 from collections.abc import Mapping
@@ -205,7 +205,7 @@ class MessageHeader(Composite, block_length=8):
         self._build(block_length, template_id, schema_id, version)
 
 
-SCHEMA = Schema(id=5301, version=7, header=MessageHeader)
+SCHEMA = Schema(id=5301, version=8, header=MessageHeader)
 
 
 class EventFlags(IntFlag):

@@ -6,7 +6,7 @@
      docs/reference/protocol.md describes their use. -->
 <sbe:messageSchema xmlns:sbe="http://fixprotocol.io/2016/sbe"
                    xmlns:xi="http://www.w3.org/2001/XInclude"
-                   package="seriatim" id="5301" version="7" semanticVersion="0.1" byteOrder="littleEndian"
+                   package="seriatim" id="5301" version="8" semanticVersion="0.1" byteOrder="littleEndian"
                    description="Messages of the bus: headers, orders, sessions, events, administration and journal blocks.">
     <xi:include href="types.xml"/>
 

@@ -3,7 +3,7 @@
 //! change gets the next number, a constant here, and tests of both the old and the new behaviour.
 
 /// The latest logic version.
-pub const LOGIC_VERSION: u32 = 8;
+pub const LOGIC_VERSION: u32 = 9;
 
 /// The oldest supported logic version.
 pub const LOGIC_VERSION_MIN: u32 = 1;
@@ -99,6 +99,9 @@ pub const REPORTED_TRADES: u32 = 8;
 
 /// Adds assets, wallets, funded instruments, fees and transfers.
 pub const FUNDS: u32 = 8;
+
+/// The log has customers with their keys, and the gateways' clients. A command that names no valid owner is rejected.
+pub const CUSTOMERS: u32 = 9;
 
 /// The schema version that introduced keys. From [`KEYS_ACROSS_SCHEMAS`] on, a keyed command is checksummed as if its
 /// header had this version. Senders put this version in the header if duplicates must also be detected under older

@@ -41,8 +41,8 @@ SINCE = {b"USER": 5, b"TENA": 7, b"STAT": 7}
 
 
 def format_of(logic_version: int) -> int:
-    """Return the snapshot format version: 2 added users, 3 added tenants and statuses."""
-    return 1 if logic_version < 5 else 2 if logic_version < 7 else 3 if logic_version < 8 else 4
+    """Return the snapshot format version. Each of these logic versions began a new one."""
+    return sum(logic_version >= first for first in (1, 5, 7, 8, 9))
 
 
 def sections_of(state: EngineState) -> SectionCodecs:

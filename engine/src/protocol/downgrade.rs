@@ -44,6 +44,7 @@ fn known_reason(template: u16, code: u8, version: u16) -> u8 {
         ..=4 => (RejectReason::TooManyLimits, CancelReason::Collar),
         5 => (RejectReason::TooManyKeys, CancelReason::ValueAboveMaximum),
         6 => (RejectReason::InvalidAmendment, CancelReason::InstrumentAmended),
+        7 => (RejectReason::TooManyWithdrawals, CancelReason::InsufficientFunds),
         _ => return code,
     };
     match template {

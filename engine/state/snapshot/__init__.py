@@ -9,8 +9,8 @@ from seriatim.engine.state.snapshot.packing import SectionReader
 
 MAGIC = b"SRTMENGN"
 """First bytes of an engine snapshot."""
-FORMAT_VERSIONS = 1, 2, 3, 4
-LOGIC_VERSIONS = 1, 2, 3, 4, 5, 6, 7, 8
+FORMAT_VERSIONS = 1, 2, 3, 4, 5
+LOGIC_VERSIONS = 1, 2, 3, 4, 5, 6, 7, 8, 9
 VENUE_LAYOUT = "IIqQQQ"
 
 

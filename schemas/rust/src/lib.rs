@@ -166,7 +166,7 @@ pub mod var_string_encoding_codec;
 pub mod withdraw_codec;
 
 pub const SBE_SCHEMA_ID: u16 = 5301;
-pub const SBE_SCHEMA_VERSION: u16 = 7;
+pub const SBE_SCHEMA_VERSION: u16 = 8;
 pub const SBE_SEMANTIC_VERSION: &str = "0.1";
 
 pub type SbeResult<T> = core::result::Result<T, SbeErr>;
