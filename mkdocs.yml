@@ -59,6 +59,7 @@ nav:
       - guides/recorder.md
       - guides/instruments.md
       - guides/funds.md
+      - guides/customers.md
       - guides/sinks.md
       - guides/journal-questions.md
       - guides/moments.md

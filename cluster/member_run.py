@@ -151,12 +151,14 @@ class MemberRun(Closeable):
             self._native.replace_credentials(self._cluster_id, self._member_id, [tls.ca, tls.chain, tls.key])
             self._tls = tls
 
-    def set_users(self, config: NodeConfig, rules: tuple[set[bytes], ...], revision: int, timeout_ms: int) -> None:
+    def set_users(
+        self, config: NodeConfig, rules: tuple[set[bytes], ...], revision: int, timeout_ms: int, salt: str
+    ) -> None:
         """Accept the users in `config` and the `node_rules` of this revision. Wait up to the timeout.
 
         This includes `listed_users_only` and `session_expiry_ns`. For another expiry, a leader then opens a new epoch.
         """
-        native_config = self._resources.native_config | native_users(config)
+        native_config = self._resources.native_config | native_users(config, salt or None)
         self._native.replace_users(native_config, rules, _settings_digest(config), revision, timeout_ms)
 
     @property
@@ -312,4 +314,6 @@ def _create(
         "core": config.core,
         "settings_digest": _settings_digest(config),
     }
-    return Member(resources.native_config, fields, replica.release())
+    # The digests of the users' keys wait for the cluster's salt, which `set_users` brings.
+    unbound = {"listed": dict.fromkeys(resources.native_config["listed"], bytes(16))}
+    return Member(resources.native_config | unbound, fields, replica.release())

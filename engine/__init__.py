@@ -42,6 +42,7 @@ from seriatim.engine.commands import (
     pack_plain,
     row_bytes,
 )
+from seriatim.engine.customers import Customer, CustomerStatus, IssueKey, RevokeKey, SetCustomerStatus
 from seriatim.engine.engine import LEVEL, LOGIC_VERSION, ORDERS_MAX, Engine
 from seriatim.engine.errors import (
     ArrayError,
@@ -83,6 +84,7 @@ from seriatim.engine.terms import LISTING, TERMS, ListingStatus, instrument_of
 from seriatim.schemas import (
     CancelOn,
     CancelReason,
+    CustomerAction,
     ExecInst,
     Liquidity,
     MassCancelResponse,
@@ -134,6 +136,9 @@ __all__ = [
     "Command",
     "CommandKind",
     "ConfigureSession",
+    "Customer",
+    "CustomerAction",
+    "CustomerStatus",
     "DelistInstrument",
     "Deposit",
     "DraftCalendarOffset",
@@ -157,6 +162,7 @@ __all__ = [
     "InstrumentDefined",
     "InstrumentLookupError",
     "InstrumentTable",
+    "IssueKey",
     "Liquidity",
     "ListingStatus",
     "MassCancel",
@@ -180,12 +186,14 @@ __all__ = [
     "Replaced",
     "ReportExecution",
     "ReportTrade",
+    "RevokeKey",
     "RiskScope",
     "SchedulePhase",
     "SelfTradePrevention",
     "SessionClosed",
     "SessionEnd",
     "SetCalendar",
+    "SetCustomerStatus",
     "SetFees",
     "SetHalt",
     "SetInstrumentRules",

@@ -19,10 +19,21 @@ from seriatim.engine.commands import (
     ReplaceOrder,
     SetUserStatus,
 )
+from seriatim.engine.customers import CustomerCommand, RevokeKey
 from seriatim.engine.errors import FieldOutOfRangeError
 from seriatim.engine.funds_commands import Asset, SetFees, TransferCommand
 from seriatim.engine.sizes import size_parts
-from seriatim.engine.values import U8, U32, U64, checked_int, flag, name_bytes, owner_name, symbol_bytes, user_name
+from seriatim.engine.values import (
+    U8,
+    U32,
+    U64,
+    checked_int,
+    flag,
+    key_hash_bytes,
+    name_bytes,
+    owner_name,
+    symbol_bytes,
+)
 from seriatim.schemas.arrays import frames
 
 _WIRE_NAMES = {
@@ -56,7 +67,7 @@ _WIRE_NAMES_BY_MESSAGE: dict[type[sbe.Message], dict[str, str]] = {
 _FLAGS = {"post_only", "on", "engaged", "restarts"}
 assert sbe.ExecInst.POST_ONLY == 1, "the only instruction, so a bool can represent the set"
 
-_FundsCommand = Asset | FundedInstrument | SetFees | TransferCommand
+_FundsCommand = Asset | FundedInstrument | SetFees | TransferCommand | CustomerCommand
 
 
 def message_of(command: Command) -> type[sbe.Message]:
@@ -92,7 +103,7 @@ def command_body(command: Command) -> bytes:
             frame[name] = value
         return frame.tobytes()
     if isinstance(command, SetUserStatus):
-        frame["user"] = user_name(command.user)
+        frame["user"] = owner_name("user", command.user)
     if isinstance(command, SetCalendar | AssignCalendar):
         frame["calendar"] = name_bytes("calendar", command.calendar, frame["calendar"].itemsize)
     if isinstance(command, SetCalendar):
@@ -139,24 +150,29 @@ def _funds_fields(command: _FundsCommand) -> dict[str, Any]:
             if not isinstance(command.terms, Instrument):
                 raise FieldOutOfRangeError("terms", command.terms, "an Instrument")
             encoded = _instrument_fields(values.pop("terms"))
+        case RevokeKey(key_hash=None):
+            del values["key_hash"]
         case SetFees():
             values = {name: value for name, value in values.items() if value is not None}
             encoded = {"has_owner": command.owner is not None}
     return encoded | {_WIRE_NAMES.get(name, name): _funds_field(name, value) for name, value in values.items()}
 
 
-def _funds_field(name: str, value: Any) -> Any:
+def _funds_field(name: str, value: Any) -> Any:  # noqa: PLR0911  one arm for each type of field
     match name:
         case "name" | "asset" | "base" | "quote" | "source":
             return name_bytes(name, value, 16)
-        case "owner" | "to_owner":
+        case "owner" | "to_owner" | "customer" | "alias":
             return owner_name(name, value)
         case "maker_fee" | "taker_fee" | "fee_cap":
             return to_millionths(name, value)
         case "amount":
             mantissa, exponent = amount_parts(name, value)
             return mantissa % 2**64, mantissa >> 64, exponent
-        case "paid":
+        case "key_hash" | "secret":
+            return np.frombuffer(value if name == "secret" else key_hash_bytes(value), np.uint8)
+        case "paid" | "read_only" | "listed":
             return flag(name, value)
         case _:
-            return checked_int(name, value, {"decimals": U8, "number": U64, "withdrawal": U64}.get(name, U32))
+            limits = {"decimals": U8, "action": U8, "number": U64, "withdrawal": U64, "gateway": U64}.get(name, U32)
+            return checked_int("customer action" if name == "action" else name, value, limits)

@@ -18,6 +18,7 @@ from numpy.typing import NDArray
 from seriatim._common.pickles import loads_older_pickles
 from seriatim.engine.amounts import DecimalLike, exact_decimal
 from seriatim.engine.calendar_commands import CalendarCommand
+from seriatim.engine.customers import CustomerCommand
 from seriatim.engine.decimals import amount_of, count_of
 from seriatim.engine.funds_commands import Asset, SetFees, TransferCommand, set_fields
 from seriatim.engine.values import I64, U8, U32, U64, checked_int
@@ -438,8 +439,8 @@ class SetKillSwitch:
 
 @dataclass(frozen=True, slots=True)
 class SetUserStatus:
-    """Disables, enables, kills or releases a user in all of its sessions; `action` is a `UserAction`. Instead of
-    `user`, `session` selects the tenant of that session; a session without a tenant is rejected.
+    """Disables, enables, kills or releases a user in all of its sessions; `action` is a `UserAction`. `user` is any
+    owner, spelled as in `Deposit`. Instead, `session` selects the tenant of that session, which must have one.
 
     The `id` of the `Administered` response is the number of sessions that the user has opened.
     """
@@ -474,6 +475,7 @@ Command = (
     | SetPosition
     | SetKillSwitch
     | SetUserStatus
+    | CustomerCommand
     | Asset
     | FundedInstrument
     | SetFees

@@ -139,12 +139,13 @@ class Engine:
         with self._lock:
             return self._engine.set_tenant(session, name, inherits)
 
-    def set_listed(self, user: str, *, listed: bool) -> bool:
+    def set_listed(self, user: str, *, listed: bool, secret: bytes = bytes(16)) -> bool:
         """Record that a user was added to or removed from the user list; a removed user counts as disabled. Return
-        False for the operator, and below logic version 7.
+        False for the operator, and below logic version 7. `secret` is the 16-byte digest of its key, if known.
         """
         name = user_name(user)
         with self._lock:
+            self._engine.bind_user(name, secret)
             return self._engine.set_listed(name, listed)
 
     def assign(self, user: str, kind: AssignedKind, first: int, last: int) -> bool:

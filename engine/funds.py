@@ -1,7 +1,5 @@
 """A venue's assets, fees, balances and transfers at one point of the log. Amounts are exact, in whole assets."""
 
-import hashlib
-import string
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from decimal import Decimal
@@ -10,7 +8,7 @@ from seriatim.engine.amounts import EXACT
 from seriatim.engine.commands import FundedInstrument, Instrument
 from seriatim.engine.errors import FieldOutOfRangeError
 from seriatim.engine.funds_commands import Asset, SetFees, Withdraw
-from seriatim.engine.values import byte_view, user_name
+from seriatim.engine.values import byte_view, hashed_name, user_name
 
 FEES_OWNER = "venue fees"
 """The owner that receives fees and pays rebates."""
@@ -20,7 +18,6 @@ TENANT_PREFIX = "t "
 """The start of every `tenant_owner`. No user name has a space."""
 
 _LABEL_BYTES = 64
-_BASE64URL = string.ascii_uppercase + string.ascii_lowercase + string.digits + "-_"
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,8 +71,7 @@ def tenant_owner(label: str, user: str = "") -> str:
     """Return the owner of a tenant's wallets. `label` is the `tenant` of its logons, and `user` its gateway's user."""
     if not (isinstance(label, str) and label.isprintable() and 0 < len(label.encode()) <= _LABEL_BYTES):
         raise FieldOutOfRangeError("label", label, f"one line of 1 to {_LABEL_BYTES} bytes in UTF-8")
-    digest = hashlib.sha256(user_name(user) + label.encode().ljust(_LABEL_BYTES, b"\0")).digest()
-    return TENANT_PREFIX + "".join(_BASE64URL[byte % 64] for byte in digest[:14])
+    return hashed_name(TENANT_PREFIX, user_name(user) + label.encode().ljust(_LABEL_BYTES, b"\0"))
 
 
 def effective_fees(funds: Funds, owner: str) -> Iterator[tuple[Instrument, Decimal, Decimal]]:

@@ -53,8 +53,8 @@ class SetFees:
 
 @dataclass(frozen=True, slots=True, init=False)
 class Deposit:
-    """Credits a wallet with `amount`, in whole assets. `owner` is a user, "" for the operator, a `tenant_owner`, or
-    "venue fees".
+    """Credits a wallet with `amount`, in whole assets. `owner` is a customer or user, "key:NAME", "fix:COMPID",
+    "venue:operator", "venue:fees", or the `owner` of a `Balance`.
 
     `source` names the system that sends transfers, and `number` counts its transfers of all kinds from 1. A retry is
     never executed: it gets the original reject, or an `Administered` whose `id` is 1.

@@ -21,8 +21,9 @@ from seriatim.engine.instrument_table import InstrumentTable
 from seriatim.engine.open_orders import OpenOrders, Owner, open_orders
 from seriatim.engine.sections import Sections
 from seriatim.engine.state.conversion import ratios
+from seriatim.engine.state.credentials import BindingStatus
 from seriatim.engine.state.engine_state import Book, EngineState, RiskEntry, UserStatus
-from seriatim.engine.state.snapshot import MAGIC, calendars, instruments, read_venue, risks, statuses, users
+from seriatim.engine.state.snapshot import MAGIC, calendars, customers, instruments, read_venue, risks, statuses, users
 from seriatim.engine.values import byte_view
 from seriatim.schemas import AssignedKind, CancelOn, RiskScope, Side, TradingPhase
 
@@ -206,6 +207,8 @@ def settings_of(snapshot: bytes | memoryview) -> Settings:
     """
     sections = Sections(byte_view("snapshot", snapshot), MAGIC)
     state, _outcome_hash = read_venue(sections.open(b"VENU"))
+    if b"CRED" in sections:
+        state.credentials = customers.parse_credentials(sections.open(b"CRED"))
     user_sections = [(b"USER", users.read)] if state.logic_version >= 5 else []
     if state.logic_version >= 7:
         user_sections += (b"TENA", statuses.read_tenants), (b"STAT", statuses.read_statuses)
@@ -240,6 +243,8 @@ def _users(state: EngineState) -> Iterator[UserSettings]:
         sessions.setdefault(owner, []).append(session)
     for name in sorted({*state.statuses, *state.tenants}):
         status, session_ids = state.statuses.get(name, UserStatus()), tuple(sessions.get(name, ()))
+        if state.credentials.status(name) is BindingStatus.LOCKED:
+            status = replace(status, disabled=True)
         yield UserSettings(name, **asdict(status), tenant_of=state.tenants.get(name), sessions=session_ids)
 
 

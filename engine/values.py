@@ -1,6 +1,9 @@
 """Validation of command fields and call arguments. A value is accepted unchanged or refused, never coerced."""
 
+import hashlib
 import operator
+import re
+import string
 from enum import IntEnum
 from typing import Any
 
@@ -8,13 +11,23 @@ import numpy as np
 from numpy.typing import NDArray
 
 from seriatim.engine.errors import ArrayError, FieldOutOfRangeError
-from seriatim.schemas import OrdType, RiskScope, SelfTradePrevention, Side, TimeInForce, TradingPhase, UserAction
+from seriatim.schemas import (
+    CustomerAction,
+    OrdType,
+    RiskScope,
+    SelfTradePrevention,
+    Side,
+    TimeInForce,
+    TradingPhase,
+    UserAction,
+)
 
 U8 = 0, 2**8 - 1
 U32 = 0, 2**32 - 1
 U64 = 0, 2**64 - 1
 I64 = -(2**63), 2**63 - 1
 
+_BASE64URL = string.ascii_uppercase + string.ascii_lowercase + string.digits + "-_"
 _UNITS = {
     **dict.fromkeys(("price", "stop_price", "band_low", "band_high", "collar", "reference_price"), "ticks"),
     **dict.fromkeys(("quantity", "display_quantity", "minimum_quantity", "order_quantity_max"), "lots"),
@@ -28,6 +41,7 @@ _CHOICES: dict[str, type[IntEnum]] = {
     "phase": TradingPhase,
     "scope": RiskScope,
     "action": UserAction,
+    "customer action": CustomerAction,
 }
 """The type of each enum field, for error messages."""
 
@@ -88,11 +102,28 @@ def tenant_name(tenant: Any) -> bytes:
     return tenant.encode("ascii").ljust(16, b"\0")
 
 
+def hashed_name(prefix: str, data: bytes) -> str:
+    """Return a name of 16 characters: a prefix of two, and 84 bits of a SHA-256. Logs store it, so it never changes."""
+    return prefix + "".join(_BASE64URL[byte % 64] for byte in hashlib.sha256(data).digest()[:14])
+
+
 def owner_name(field: str, owner: Any) -> bytes:
-    """Encode the name of a wallet's owner. Raises `FieldOutOfRangeError` if it does not fit its field."""
+    """Encode any spelling of an owner. Raises `FieldOutOfRangeError` if it is none."""
+    if isinstance(owner, str) and not re.fullmatch("[!-~]{0,16}", owner):
+        if owner.startswith(("key:", "fix:")):
+            owner = hashed_name("a ", owner.encode(errors="surrogatepass"))
+        elif not owner.startswith(("user:key:", "user:fix:", "user:user:", "user:venue:")) and " " not in owner:
+            owner = owner.removeprefix("user:")
     if not (isinstance(owner, str) and len(owner) <= 16 and owner.isascii() and owner.isprintable()):
-        raise FieldOutOfRangeError(field, owner, 'a user name, "" for the operator, or the result of tenant_owner()')
+        raise FieldOutOfRangeError(field, owner, 'a name of up to 16 ASCII characters, "key:NAME" or "fix:COMPID"')
     return owner.encode("ascii")
+
+
+def key_hash_bytes(key_hash: Any) -> bytes:
+    """Decode the hash of a key. Raises `FieldOutOfRangeError`, without the value, which may be the key itself."""
+    if not (isinstance(key_hash, str) and re.fullmatch("[0-9a-fA-F]{64}", key_hash) and key_hash.strip("0")):
+        raise FieldOutOfRangeError("key_hash", "…", "the SHA-256 of a key, as a str of 64 hex digits")
+    return bytes.fromhex(key_hash)
 
 
 def flag(name: str, value: Any) -> int:

@@ -57,6 +57,7 @@ __all__ = [
     "ConfigureSession",
     "Connect",
     "CopyTo",
+    "CustomerAction",
     "Decimal",
     "DefineAsset",
     "DefineFundedInstrument",
@@ -91,9 +92,11 @@ __all__ = [
     "InstrumentListed",
     "Instruments",
     "InstrumentsRequest",
+    "IssueKey",
     "Leadership",
     "LevelChanged",
     "Liquidity",
+    "ListClient",
     "ListUser",
     "Logoff",
     "Logon",
@@ -130,6 +133,8 @@ __all__ = [
     "Origin",
     "Outcome",
     "OutcomeKind",
+    "OwnersRequest",
+    "OwnersSubject",
     "PhaseChanged",
     "Publish",
     "QueryOutcome",
@@ -148,6 +153,7 @@ __all__ = [
     "ReportExecution",
     "ReportTrade",
     "Resend",
+    "RevokeKey",
     "RiskScope",
     "Roles",
     "SchedulePhase",
@@ -160,6 +166,7 @@ __all__ = [
     "SessionOpened",
     "SessionOrders",
     "SetCalendar",
+    "SetCustomerStatus",
     "SetFees",
     "SetHalt",
     "SetInstrumentRules",
@@ -449,7 +456,9 @@ class RejectReason(IntEnum):
     INVALID_FEES = 67
     # an instrument with live orders cannot be funded or change its fee cap; cancel its orders first
     INSTRUMENT_HAS_ORDERS = 68
-    INVALID_OWNER = 69  # the owner's name or account is not valid, or the transfer names the same wallet twice
+    # the owner is unknown, ambiguous, removed, locked or closed, its name or account is not valid, or the transfer
+    # names the same wallet twice
+    INVALID_OWNER = 69
     # the amount must be positive, within the asset's maximum supply, and have no more decimals than the asset
     INVALID_AMOUNT = 70
     SUPPLY_EXCEEDED = 71  # the deposit or bust would take a balance beyond the asset's maximum supply
@@ -463,6 +472,17 @@ class RejectReason(IntEnum):
     TRANSFER_TOO_OLD = 77  # the source used this number too long ago to repeat its result; look it up in the journal
     UNKNOWN_WITHDRAWAL = 78  # the source has no pending withdrawal with this number; it was settled or never accepted
     TOO_MANY_WITHDRAWALS = 79  # the venue has reached its limit of pending withdrawals; settle some first
+    UNKNOWN_CUSTOMER = 80  # no customer has this name; check it, or open the customer first
+    CUSTOMER_CLOSED = 81  # the customer is closed for good; open one with another name
+    NAME_IN_USE = 82  # the name belongs to a user who is no customer; choose another
+    CUSTOMER_FROZEN = 83  # the customer is frozen; an operator can unfreeze it
+    CUSTOMER_NOT_EMPTY = 84  # the customer has funds, a deficit or live orders; cancel and pay out first
+    # the key was revoked, or issued with another customer or other settings, or a rate exceeds 999,999; create a
+    # new key
+    INVALID_KEY = 85
+    UNKNOWN_KEY = 86  # the customer has no such key; check the name and the hash
+    # the customer has 256 keys, or the venue has reached its limit of customers, keys or clients
+    TOO_MANY_CUSTOMERS = 87
 
 
 class Liquidity(IntEnum):
@@ -645,6 +665,23 @@ class Amount(Composite, block_length=17):
 
     def __init__(self, *, low: int, high: int, exponent: int) -> None:
         self._build(low, high, exponent)
+
+
+class CustomerAction(IntEnum):
+    """A change of a customer's status."""
+
+    OPEN = 1  # creates the customer; a frozen one stays frozen
+    FREEZE = 2  # cancels live orders, and rejects new orders and withdrawals
+    UNFREEZE = 3  # lifts Freeze
+    CLOSE = 4  # ends the customer and its keys for good; needs empty wallets and no live order
+
+
+class OwnersSubject(IntEnum):
+    """The subject of an OwnersRequest."""
+
+    CUSTOMERS = 1  # customers and their keys
+    CREDENTIALS = 2  # aliases and bindings
+    FUNDS = 3  # one owner's status and funds, and the sources of transfers
 
 
 class Command(Message, schema=SCHEMA, template_id=1, block_length=32):
@@ -1248,7 +1285,7 @@ class GrantSessions(Message, schema=SCHEMA, template_id=37, block_length=4):
         self._build(end)
 
 
-class ListUser(Message, schema=SCHEMA, template_id=38, block_length=17):
+class ListUser(Message, schema=SCHEMA, template_id=38, block_length=33):
     """A user was added to or removed from the node's user list. A removed user counts as disabled."""
 
     __slots__ = ()
@@ -1256,9 +1293,10 @@ class ListUser(Message, schema=SCHEMA, template_id=38, block_length=17):
     # Name in the venue's user list; empty for the holder of the venue key.
     user = Field(Text(16, "ascii"), at=0, id=553)
     listed = Field(Enumeration(Boolean, UINT8), at=16, id=10122)
+    secret = Field(Bytes(16), at=17, id=10600, since=8)  # of the user's key
 
-    def __init__(self, *, user: str, listed: Boolean) -> None:
-        self._build(user, listed)
+    def __init__(self, *, user: str, listed: Boolean, secret: bytes = bytes(16)) -> None:
+        self._build(user, listed, secret)
 
 
 class ChangeSetting(Message, schema=SCHEMA, template_id=39, block_length=178):
@@ -3289,6 +3327,96 @@ class FundsChunk(Message, schema=SCHEMA, template_id=168, block_length=12):
         self._build(bytes_left, crc)
 
 
+class SetCustomerStatus(Message, schema=SCHEMA, template_id=170, block_length=17):
+    """Opens, freezes, unfreezes or closes a customer."""
+
+    __slots__ = ()
+
+    # Name in the venue's user list; empty for the holder of the venue key.
+    customer = Field(Text(16, "ascii"), at=0, id=10601)
+    action = Field(Enumeration(CustomerAction, UINT8), at=16, id=10602)
+
+    def __init__(self, *, customer: str, action: CustomerAction) -> None:
+        self._build(customer, action)
+
+
+class IssueKey(Message, schema=SCHEMA, template_id=171, block_length=57):
+    """Gives a customer an API key."""
+
+    __slots__ = ()
+
+    # Name in the venue's user list; empty for the holder of the venue key.
+    customer = Field(Text(16, "ascii"), at=0, id=10601)
+    key_hash = Field(Bytes(32), at=16, id=10603)
+    requests_per_second = Field(UINT32, at=48, id=10604)  # 0 for no limit
+    orders_per_second = Field(UINT32, at=52, id=10605)  # 0 for no limit
+    read_only = Field(Enumeration(Boolean, UINT8), at=56, id=10606)
+
+    def __init__(
+        self, *, customer: str, key_hash: bytes, requests_per_second: int, orders_per_second: int, read_only: Boolean
+    ) -> None:
+        self._build(customer, key_hash, requests_per_second, orders_per_second, read_only)
+
+
+class RevokeKey(Message, schema=SCHEMA, template_id=172, block_length=48):
+    """Revokes a customer's API key."""
+
+    __slots__ = ()
+
+    # Name in the venue's user list; empty for the holder of the venue key.
+    customer = Field(Text(16, "ascii"), at=0, id=10601)
+    key_hash = Field(Bytes(32), at=16, id=10603)  # zeros for all of the customer's keys
+
+    def __init__(self, *, customer: str, key_hash: bytes) -> None:
+        self._build(customer, key_hash)
+
+
+class ListClient(Message, schema=SCHEMA, template_id=173, block_length=57):
+    """A gateway lists or removes an API key or a FIX client of its settings."""
+
+    __slots__ = ()
+
+    alias = Field(Text(16, "ascii"), at=0, id=10607)  # the client's name in commands, such as key:bob
+    # Name in the venue's user list; empty for the holder of the venue key.
+    owner = Field(Text(16, "ascii"), at=16, id=10478)
+    # 4 bytes that identify a salt, and 12 of a secret's salted hash; zeros if unknown.
+    secret = Field(Bytes(16), at=32, id=10600)
+    gateway = Field(UINT64, at=48, id=10608)  # lets a starting gateway recognise the clients that it has listed
+    listed = Field(Enumeration(Boolean, UINT8), at=56, id=10122)
+
+    def __init__(self, *, alias: str, owner: str, secret: bytes, gateway: int, listed: Boolean) -> None:
+        self._build(alias, owner, secret, gateway, listed)
+
+
+class OwnersRequest(Message, schema=SCHEMA, template_id=174, block_length=85):
+    """Requests customers, credentials or one owner's funds from the replay service, which sends FundsChunks."""
+
+    __slots__ = ()
+
+    correlation_id = Field(UINT64, at=0, id=10018)  # Chosen by the client and echoed in the response.
+    proof = Field(Bytes(32), at=8, id=10023)  # as in FollowRequest
+    # Name in the venue's user list; empty for the holder of the venue key.
+    user = Field(Text(16, "ascii"), at=40, id=553)
+    subject = Field(Enumeration(OwnersSubject, UINT8), at=56, id=10609)
+    owner = Field(Text(16, "ascii"), at=57, id=10478)  # in any spelling; empty for all customers
+    # of an earlier response, to get only the customers that have changed since; otherwise 0
+    generation = Field(UINT32, at=73, id=10137)
+    revision = Field(UINT64, at=77, id=10610)  # of that response
+
+    def __init__(
+        self,
+        *,
+        correlation_id: int,
+        proof: bytes,
+        user: str,
+        subject: OwnersSubject,
+        owner: str,
+        generation: int,
+        revision: int,
+    ) -> None:
+        self._build(correlation_id, proof, user, subject, owner, generation, revision)
+
+
 TEMPLATES: Mapping[int, type[Message]] = {
     Command.TEMPLATE_ID: Command,
     Sequenced.TEMPLATE_ID: Sequenced,
@@ -3412,6 +3540,11 @@ TEMPLATES: Mapping[int, type[Message]] = {
     Transfer.TEMPLATE_ID: Transfer,
     FundsRequest.TEMPLATE_ID: FundsRequest,
     FundsChunk.TEMPLATE_ID: FundsChunk,
+    SetCustomerStatus.TEMPLATE_ID: SetCustomerStatus,
+    IssueKey.TEMPLATE_ID: IssueKey,
+    RevokeKey.TEMPLATE_ID: RevokeKey,
+    ListClient.TEMPLATE_ID: ListClient,
+    OwnersRequest.TEMPLATE_ID: OwnersRequest,
 }
 
 

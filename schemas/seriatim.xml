@@ -2,7 +2,7 @@
 <!-- All messages of the bus. Field ids are FIX tags where one exists; custom ids start at 10001. Template ids are grouped:
      1 bus headers, 10 order entry, 20 between a client and a node (never sequenced), 30 sequenced by the node itself,
      40 events, 60 administration, 70 event log and followers, 80 market data, 110 further commands,
-     120 between the members of a cluster, 130 trading calendars, 160 funds.
+     120 between the members of a cluster, 130 trading calendars, 160 funds, 170 customers.
      docs/reference/protocol.md describes their use. -->
 <sbe:messageSchema xmlns:sbe="http://fixprotocol.io/2016/sbe"
                    xmlns:xi="http://www.w3.org/2001/XInclude"
@@ -281,6 +281,7 @@
     <sbe:message name="ListUser" id="38" sinceVersion="6" description="A user was added to or removed from the node's user list. A removed user counts as disabled.">
         <field name="user" id="553" type="UserName"/>
         <field name="listed" id="10122" type="Boolean"/>
+        <field name="secret" id="10600" type="SecretDigest" sinceVersion="8" description="of the user's key"/>
     </sbe:message>
     <sbe:message name="ChangeSetting" id="39" sinceVersion="7" description="One part of an atomic change of a cluster's settings. An empty value deletes its entry.">
         <field name="name" id="10420" type="SettingName"/>
@@ -521,6 +522,43 @@
         <field name="origClOrdId" id="41" type="ClOrdId"/>
         <field name="quantity" id="32" type="QuantityLots" description="quantity to remove"/>
     </sbe:message>
+    <sbe:message name="SetCustomerStatus" id="170" sinceVersion="8" description="Opens, freezes, unfreezes or closes a customer.">
+        <field name="customer" id="10601" type="UserName"/>
+        <field name="action" id="10602" type="CustomerAction"/>
+    </sbe:message>
+
+    <sbe:message name="IssueKey" id="171" sinceVersion="8" description="Gives a customer an API key.">
+        <field name="customer" id="10601" type="UserName"/>
+        <field name="keyHash" id="10603" type="Sha256"/>
+        <field name="requestsPerSecond" id="10604" type="uint32" description="0 for no limit"/>
+        <field name="ordersPerSecond" id="10605" type="uint32" description="0 for no limit"/>
+        <field name="readOnly" id="10606" type="Boolean"/>
+    </sbe:message>
+
+    <sbe:message name="RevokeKey" id="172" sinceVersion="8" description="Revokes a customer's API key.">
+        <field name="customer" id="10601" type="UserName"/>
+        <field name="keyHash" id="10603" type="Sha256" description="zeros for all of the customer's keys"/>
+    </sbe:message>
+
+    <sbe:message name="ListClient" id="173" sinceVersion="8" description="A gateway lists or removes an API key or a FIX client of its settings.">
+        <field name="alias" id="10607" type="UserName" description="the client's name in commands, such as key:bob"/>
+        <field name="owner" id="10478" type="UserName"/>
+        <field name="secret" id="10600" type="SecretDigest"/>
+        <field name="gateway" id="10608" type="uint64" description="lets a starting gateway recognise the clients that it has listed"/>
+        <field name="listed" id="10122" type="Boolean"/>
+    </sbe:message>
+
+    <sbe:message name="OwnersRequest" id="174" sinceVersion="8"
+                 description="Requests customers, credentials or one owner's funds from the replay service, which sends FundsChunks.">
+        <field name="correlationId" id="10018" type="CorrelationId"/>
+        <field name="proof" id="10023" type="Sha256" description="as in FollowRequest"/>
+        <field name="user" id="553" type="UserName"/>
+        <field name="subject" id="10609" type="OwnersSubject"/>
+        <field name="owner" id="10478" type="UserName" description="in any spelling; empty for all customers"/>
+        <field name="generation" id="10137" type="Epoch" description="of an earlier response, to get only the customers that have changed since; otherwise 0"/>
+        <field name="revision" id="10610" type="uint64" description="of that response"/>
+    </sbe:message>
+
     <sbe:message name="SetUserStatus" id="112" sinceVersion="6" description="Disables, enables, kills or releases a user in all of its sessions.">
         <field name="user" id="553" type="UserName" description="empty if session is given"/>
         <field name="session" id="10002" type="SessionId" description="instead of user: the session's tenant or, if it has none, its user; otherwise 0"/>

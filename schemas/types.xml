@@ -70,6 +70,7 @@
     <type name="CommandKey" primitiveType="uint8" length="16" description="Idempotency key: random, or a hash of a key supplied to the client."/>
     <type name="SessionName" primitiveType="char" length="64" characterEncoding="UTF-8" description="Text of at most 64 bytes; empty for none."/>
     <type name="ClientTag" primitiveType="uint8" length="16" description="Opaque value stored with a session, by which a gateway recognises its client; zeros for none."/>
+    <type name="SecretDigest" primitiveType="uint8" length="16" description="4 bytes that identify a salt, and 12 of a secret's salted hash; zeros if unknown."/>
     <type name="SettingName" primitiveType="char" length="64" characterEncoding="ASCII" description="Name of an entry of a cluster's settings."/>
     <type name="SettingPart" primitiveType="uint8" length="112" description="Part of an entry's encrypted value."/>
     <type name="Symbol" primitiveType="char" length="16" characterEncoding="ASCII"/>
@@ -153,6 +154,17 @@
         <validValue name="Kill" description="cancels live orders and rejects new ones; logons remain">3</validValue>
         <validValue name="Release" description="lifts Kill only">4</validValue>
     </enum>
+    <enum name="CustomerAction" encodingType="uint8" description="A change of a customer's status.">
+        <validValue name="Open" description="creates the customer; a frozen one stays frozen">1</validValue>
+        <validValue name="Freeze" description="cancels live orders, and rejects new orders and withdrawals">2</validValue>
+        <validValue name="Unfreeze" description="lifts Freeze">3</validValue>
+        <validValue name="Close" description="ends the customer and its keys for good; needs empty wallets and no live order">4</validValue>
+    </enum>
+    <enum name="OwnersSubject" encodingType="uint8" description="The subject of an OwnersRequest.">
+        <validValue name="Customers" description="customers and their keys">1</validValue>
+        <validValue name="Credentials" description="aliases and bindings">2</validValue>
+        <validValue name="Funds" description="one owner's status and funds, and the sources of transfers">3</validValue>
+    </enum>
     <set name="CancelOn" encodingType="uint8" description="Conditions on which all orders of a session are cancelled.">
         <choice name="Disconnect" description="the client disconnects, or is replaced by a new logon">0</choice>
         <choice name="Logoff">1</choice>
@@ -229,7 +241,7 @@
         <validValue name="InexactSizes" description="a lot must be whole base units, and tick size times lot size whole quote units of at most five significant digits, each within the maximum supply">66</validValue>
         <validValue name="InvalidFees" description="fees need a funded instrument or an owner, rates within a cap of at most 10%, and a taker rate of at least 0; at most 65,536 owners' rates can be set">67</validValue>
         <validValue name="InstrumentHasOrders" description="an instrument with live orders cannot be funded or change its fee cap; cancel its orders first">68</validValue>
-        <validValue name="InvalidOwner" description="the owner's name or account is not valid, or the transfer names the same wallet twice">69</validValue>
+        <validValue name="InvalidOwner" description="the owner is unknown, ambiguous, removed, locked or closed, its name or account is not valid, or the transfer names the same wallet twice">69</validValue>
         <validValue name="InvalidAmount" description="the amount must be positive, within the asset's maximum supply, and have no more decimals than the asset">70</validValue>
         <validValue name="SupplyExceeded" description="the deposit or bust would take a balance beyond the asset's maximum supply">71</validValue>
         <validValue name="OwnerInDeficit" description="a bust has left a wallet of this owner in deficit; cancel its orders or deposit funds first">72</validValue>
@@ -240,6 +252,14 @@
         <validValue name="TransferTooOld" description="the source used this number too long ago to repeat its result; look it up in the journal">77</validValue>
         <validValue name="UnknownWithdrawal" description="the source has no pending withdrawal with this number; it was settled or never accepted">78</validValue>
         <validValue name="TooManyWithdrawals" description="the venue has reached its limit of pending withdrawals; settle some first">79</validValue>
+        <validValue name="UnknownCustomer" description="no customer has this name; check it, or open the customer first">80</validValue>
+        <validValue name="CustomerClosed" description="the customer is closed for good; open one with another name">81</validValue>
+        <validValue name="NameInUse" description="the name belongs to a user who is no customer; choose another">82</validValue>
+        <validValue name="CustomerFrozen" description="the customer is frozen; an operator can unfreeze it">83</validValue>
+        <validValue name="CustomerNotEmpty" description="the customer has funds, a deficit or live orders; cancel and pay out first">84</validValue>
+        <validValue name="InvalidKey" description="the key was revoked, or issued with another customer or other settings, or a rate exceeds 999,999; create a new key">85</validValue>
+        <validValue name="UnknownKey" description="the customer has no such key; check the name and the hash">86</validValue>
+        <validValue name="TooManyCustomers" description="the customer has 256 keys, or the venue has reached its limit of customers, keys or clients">87</validValue>
     </enum>
     <type name="OptionalRejectReason" primitiveType="uint8" presence="optional" description="A RejectReason; null unless rejected."/>
     <enum name="CancelReason" encodingType="uint8" description="Reason for which all or part of an order was cancelled.">

@@ -136,8 +136,8 @@ class Replica(Closeable):
 
     @property
     def has_users(self) -> bool:
-        """True if any session belongs to a user other than the operator."""
-        return self._native.has_users()
+        """True if any session belongs to a user other than the operator or a customer."""
+        return self._native.has_users(0)
 
     def may_log_on(self, user: str, session: int, *, is_gateway: bool = False) -> bool | None:
         """True if the user may log on to the session; None if it does not exist. The operator's name is empty, and a

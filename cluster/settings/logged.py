@@ -15,7 +15,7 @@ from seriatim.cluster.peer_service.protocol import RESPONSE_BYTES_MAX, Fields, P
 from seriatim.cluster.settings.addresses.file import AddressFile
 from seriatim.cluster.settings.gateways.entries import node_rules
 from seriatim.cluster.settings.keeper import SettingsKeeper
-from seriatim.cluster.settings.sealing import FORMER_KEYS, Cipher, SealedSettings, key_id, keys_of
+from seriatim.cluster.settings.sealing import FORMER_KEYS, Cipher, SealedSettings, key_id, keys_of, tag_key
 from seriatim.cluster.settings.table import SETTINGS_LOGIC_VERSION, Changes, Settings
 from seriatim.cluster.settings.users.files import UserFiles
 from seriatim.errors import ConfigError
@@ -70,7 +70,11 @@ class LoggedSettings:
             if self._run is not None:
                 settings = self._installed if self._installed.revision else Settings(0, self._seed["entries"])
                 self._run.set_users(
-                    self._files.effective(settings), node_rules(settings), self._sealed.revision, timeout_ms
+                    self._files.effective(settings),
+                    node_rules(settings),
+                    self._sealed.revision,
+                    timeout_ms,
+                    tag_key(settings, "user"),
                 )
 
     def _reinstall(self, _: Settings) -> None:

@@ -46,6 +46,12 @@ def keys_of(settings: Settings) -> list[str]:
     return [*settings.entries.get(FORMER_KEYS, ()), settings.key]
 
 
+def tag_key(settings: Settings, kind: str) -> str:
+    """The salt of the log's digests of one kind of credential; empty without a key. It outlasts a rotation."""
+    first_key = keys_of(settings)[0]
+    return hmac.digest(bytes.fromhex(first_key), f"{kind} tags".encode(), "sha256").hex() if first_key else ""
+
+
 class Cipher:
     """Encrypts and decrypts entries with one key. It decrypts only those that have changed since the last call."""
 

@@ -2,7 +2,7 @@
 
 use journal::membership::Membership;
 use sequencer::sequencer::SequencerConfig;
-use sequencer::session::users::{Assignment, UserName};
+use sequencer::session::users::{Assignment, ListedUsers};
 
 /// Id of a member, never 0.
 pub type MemberId = u64;
@@ -57,8 +57,8 @@ pub struct EpochConfig {
     pub sequencer: SequencerConfig,
     /// Accounts and self-trade groups of users.
     pub assigned: Vec<Assignment>,
-    /// The names of all users.
-    pub users: Vec<UserName>,
+    /// All users.
+    pub users: ListedUsers,
     /// True if a gateway may log on only for the names in `users`.
     pub listed_users_only: bool,
 }

@@ -30,6 +30,7 @@ from seriatim.engine.commands import (
     SetPosition,
     SetUserStatus,
 )
+from seriatim.engine.customers import IssueKey, ListClient, RevokeKey, SetCustomerStatus
 from seriatim.engine.funds_commands import Asset, Deposit, SetFees, SettleWithdrawal, Transfer, Withdraw
 from seriatim.engine.reference.nulls import without_nulls
 from seriatim.engine.state.rejection import check
@@ -45,7 +46,7 @@ EXTENDED = 15
 CONFIGURE_SESSION = 16
 DEFINE_INSTRUMENT = 60
 REPLACE_EXTENDED = 111
-# `struct` layouts by template id, from logic versions 1, 3, 4, 7 and 8 on. `BUILDERS` shows the command of each id.
+# `struct` layouts by template id, from logic versions 1, 3, 4, 7, 8 and 9 on. `BUILDERS` shows the command of each id.
 LAYOUTS_FROM_V1 = {
     NEW_ORDER: "<QqqIIBBB",
     11: "<Q",
@@ -85,6 +86,7 @@ LAYOUTS_FROM_V8 |= {
     165: "<16sQQB",
     166: "<16sQ16s16s16sIIQqb",
 }
+LAYOUTS_FROM_V9 = LAYOUTS_FROM_V8 | {170: "<16sB", 171: "<16s32sIIB", 172: "<16s32s", 173: "<16s16s16sQB"}
 
 
 def rules(instrument_id: int, *values: int) -> SetInstrumentRules:
@@ -154,8 +156,14 @@ def transfer_arguments(source: bytes, number: int, *fields: Any) -> list[Any]:
     return [name_of(source), number, *names, Decimal(f"{high * 2**64 + low}E{exponent}"), *wallets[len(names) :]]
 
 
+def issue_key(customer: bytes, key_hash: bytes, requests: int, orders: int, read_only: int) -> IssueKey:
+    """Build an `IssueKey` from its message fields."""
+    rates = {"requests_per_second": requests, "orders_per_second": orders}
+    return IssueKey(name_of(customer), key_hash.hex(), read_only=boolean(read_only), **rates)
+
+
 def boolean(value: int) -> bool:
-    """Convert a flag of a funds command, or reject the command."""
+    """Convert a flag, or reject the command."""
     check(value in (0, 1), RejectReason.MALFORMED)
     return bool(value)
 
@@ -181,6 +189,10 @@ BUILDERS: dict[int, Callable[..., Command]] = {
     110: cancel_extended,
     REPLACE_EXTENDED: replace_extended,
     112: lambda user, session, action: SetUserStatus(action, user.rstrip(b"\0").decode("latin-1"), session),
+    170: lambda customer, action: SetCustomerStatus(action, name_of(customer)),
+    171: issue_key,
+    172: lambda customer, key_hash: RevokeKey(name_of(customer), key_hash.hex() if any(key_hash) else None),
+    173: lambda alias, owner, secret, by, on: ListClient(name_of(alias), name_of(owner), secret, by, boolean(on)),
     130: DraftCalendarOffset,
     131: DraftCalendarPhase,
     132: lambda calendar, zone, entries: SetCalendar(name_of(calendar), name_of(zone), entries),
@@ -208,7 +220,7 @@ def layouts(logic_version: int) -> dict[int, str]:
         return LAYOUTS_FROM_V3
     if logic_version < 7:
         return LAYOUTS_FROM_V4
-    return LAYOUTS_FROM_V7 if logic_version < 8 else LAYOUTS_FROM_V8
+    return {7: LAYOUTS_FROM_V7, 8: LAYOUTS_FROM_V8}.get(logic_version, LAYOUTS_FROM_V9)
 
 
 def decode(body: bytes, logic_version: int = 4) -> Command:

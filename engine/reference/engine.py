@@ -34,6 +34,7 @@ from seriatim.engine.commands import (
     command_row,
     fits_row,
 )
+from seriatim.engine.customers import CustomerCommand
 from seriatim.engine.engine import LEVELS_MAX, LOGIC_VERSION, ORDERS_MAX
 from seriatim.engine.errors import FieldOutOfRangeError
 from seriatim.engine.events import Event, Rejected
@@ -46,6 +47,8 @@ from seriatim.engine.reference import (
     auction,
     calendars,
     cancelling,
+    credentials,
+    customers,
     funding,
     life_cycle,
     ownership,
@@ -62,6 +65,7 @@ from seriatim.engine.reference.nulls import without_nulls
 from seriatim.engine.reference.order_entry import new_order
 from seriatim.engine.reference.replacing import replace
 from seriatim.engine.reference.snapshot import funds, load, save
+from seriatim.engine.state.credentials import NO_SECRET
 from seriatim.engine.state.engine_state import EngineState
 from seriatim.engine.state.limits import FRAME_STEPS_MAX, TRADES_RETAINED
 from seriatim.engine.state.rejection import Rejection, check
@@ -95,6 +99,7 @@ class ReferenceEngine:
         has_reported = any(trade.kind for trade in state.trades[-TRADES_RETAINED:])
         if (
             (version < 5 and state.users)
+            or (version < 9 and (state.customers or state.credentials))
             or (version < 8 and (has_reported or state.funds.is_used))
             or (
                 version < 7
@@ -118,7 +123,9 @@ class ReferenceEngine:
         tenant_name(tenant)
         return ownership.set_tenant(self._state, session, tenant, inherits=inherits)
 
-    def set_listed(self, user: str, *, listed: bool) -> bool:
+    def set_listed(self, user: str, *, listed: bool, secret: bytes = NO_SECRET) -> bool:
+        if user and secret != NO_SECRET and self._state.logic_version >= 9:
+            credentials.bind(self._state, user, secret)
         return user_status.set_listed(self._state, user, listed=listed)
 
     def clear_assignments(self) -> None:
@@ -128,7 +135,9 @@ class ReferenceEngine:
         return ownership.assign(self._state, user, AssignedKind(kind), first, last)
 
     def skip_ids(self, last: int) -> bool:
-        return administration.skip_ids(self._state, last)
+        if is_allowed := administration.skip_ids(self._state, last):
+            credentials.mark_restored(self._state)
+        return is_allowed
 
     @property
     def live_orders(self) -> int:
@@ -175,6 +184,8 @@ class ReferenceEngine:
     def apply(self, session: int, command: Command, time_ns: int | None = None) -> list[Event]:
         # The command is encoded only to raise for a value that does not fit its field.
         checked_int("session", session, U32)
+        if isinstance(command, CustomerCommand | TransferCommand | SetFees | SetUserStatus):
+            return self.execute_bytes(session, command_body(command), time_ns)  # encoding shortens long spellings
         _ = command_row(session, command) if fits_row(command) else command_body(command)
         template = template_of(command)
         return self._execute(session, without_nulls(command, template), template, time_ns)
@@ -294,6 +305,8 @@ def _dispatch(state: EngineState, session: int, command: Command, template: int)
             risk.set_kill_switch(state, session, command)
         case SetUserStatus():
             user_status.set_user_status(state, session, command)
+        case _ if isinstance(command, CustomerCommand):
+            customers.execute(state, session, command, template)
         case Asset():
             funding.define_asset(state, session, command)
         case FundedInstrument():

@@ -7,6 +7,7 @@ from seriatim.engine.commands import FundedInstrument, Instrument
 from seriatim.engine.events import Administered
 from seriatim.engine.funds import EXTERNAL_OWNER, FEES_OWNER
 from seriatim.engine.funds_commands import Asset, SetFees
+from seriatim.engine.reference import owner_names
 from seriatim.engine.reference.administration import check_definition, define
 from seriatim.engine.reference.wallets import open_wallets, whole_units
 from seriatim.engine.state.engine_state import EngineState
@@ -70,6 +71,8 @@ def set_fees(state: EngineState, session: int, command: SetFees) -> None:
     funds, instrument, owner = state.funds, command.instrument, command.owner
     if instrument is not None:
         state.listed_book(instrument)
+    if owner is not None and not (command.maker_fee is None and (owner, instrument) in funds.rates):
+        owner = owner_names.existing(state, owner)
     check(owner is None or is_trader_name(owner), RejectReason.INVALID_OWNER)
     has_target = owner is not None if instrument is None else instrument in funds.instruments
     check(has_target, RejectReason.INVALID_FEES)

@@ -1,10 +1,12 @@
 """Deposits, withdrawals and transfers, each executed at most once under its source and number."""
 
+from dataclasses import replace
 from fractions import Fraction
 
 from seriatim.engine.events import Administered
 from seriatim.engine.funds import EXTERNAL_OWNER, FEES_OWNER
 from seriatim.engine.funds_commands import Deposit, SettleWithdrawal, Transfer, TransferCommand, Withdraw
+from seriatim.engine.reference import owner_names
 from seriatim.engine.reference.funds_digests import transfer_digest
 from seriatim.engine.reference.wallets import available, holds, open_wallets
 from seriatim.engine.state.engine_state import EngineState
@@ -43,7 +45,7 @@ def _source(state: EngineState, command: TransferCommand) -> Source:
 
 def _attempt(state: EngineState, command: TransferCommand) -> RejectReason:
     try:
-        match command:
+        match command := _resolved(state, command):
             case Deposit():
                 _deposit(state, command)
             case Withdraw():
@@ -55,6 +57,16 @@ def _attempt(state: EngineState, command: TransferCommand) -> RejectReason:
     except Rejection as rejection:
         return rejection.reason
     return RejectReason.NONE
+
+
+def _resolved(state: EngineState, command: TransferCommand) -> TransferCommand:
+    if isinstance(command, SettleWithdrawal):
+        return command
+    resolve = owner_names.payee if isinstance(command, Deposit) else owner_names.payer
+    owners = {"owner": resolve(state, Wallet(command.owner, command.account, command.asset))}
+    if isinstance(command, Transfer):
+        owners["to_owner"] = owner_names.payee(state, Wallet(command.to_owner, command.to_account, command.asset))
+    return replace(command, **owners)
 
 
 def _deposit(state: EngineState, command: Deposit) -> None:

@@ -3,8 +3,10 @@
 from dataclasses import replace
 
 from seriatim.engine.commands import SetUserStatus
+from seriatim.engine.customers import CustomerStatus
 from seriatim.engine.events import Administered
-from seriatim.engine.reference import cancelling
+from seriatim.engine.reference import cancelling, credentials, owner_names
+from seriatim.engine.state.credentials import BindingStatus
 from seriatim.engine.state.engine_state import EngineState, UserStatus
 from seriatim.engine.state.enum_sets import is_member
 from seriatim.engine.state.limits import RESTRICTED_USERS_MAX
@@ -14,6 +16,7 @@ from seriatim.schemas import RejectReason, RiskScope, UserAction
 
 SET_USER_STATUS = 112
 ADMINISTRATION = {*range(60, 70), 117, 118, *range(130, 134), 141, 142, *range(160, 167), SET_USER_STATUS}
+ADMINISTRATION |= {*range(170, 174)}
 """Template ids of the operator and treasury commands."""
 CHANGES: dict[int, dict[str, bool]] = {
     UserAction.DISABLE: {"disabled": True},
@@ -29,13 +32,18 @@ def set_listed(state: EngineState, user: str, *, listed: bool) -> bool:
         return False
     before = state.statuses.get(user, UserStatus())
     _store(state, user, replace(before, listed=listed, removed=not listed and (before.listed or before.removed)))
+    if not listed:
+        credentials.set_status(state, user, BindingStatus.REMOVED)
     return True
 
 
 def set_user_status(state: EngineState, session: int, command: SetUserStatus) -> None:
     """Change the status of the given user, or of the given session's tenant."""
-    user = state.user(command.session) if command.session else command.user
-    is_valid_target = (command.user == "" and user in state.tenants) if command.session else is_user_name(user)
+    user = state.user(command.session) if command.session else owner_names.resolve(state, command.user)
+    is_owner = is_user_name(user) or (
+        state.logic_version >= 9 and user in (*state.tenants, *state.credentials.bindings)
+    )
+    is_valid_target = (command.user == "" and user in state.tenants) if command.session else is_owner
     check(is_valid_target and user != OPERATOR and is_member(command.action, UserAction), RejectReason.INVALID_USER)
     before = state.statuses.get(user, UserStatus())
     after = replace(before, **CHANGES[command.action])
@@ -43,11 +51,21 @@ def set_user_status(state: EngineState, session: int, command: SetUserStatus) ->
         restricted = sum(status.is_restricted for status in state.statuses.values())
         check(restricted < RESTRICTED_USERS_MAX, RejectReason.TOO_MANY_LIMITS)
     _store(state, user, after)
-    sessions = sorted(number for number, owner in state.users.items() if state.includes(user, owner))
-    state.emit(Administered(SET_USER_STATUS, len(sessions), session))
+    state.emit(Administered(SET_USER_STATUS, len(_sessions(state, user)), session))
+    if command.action == UserAction.ENABLE:
+        credentials.set_status(state, user, BindingStatus.LISTED)
     if command.action == UserAction.KILL:
-        for number in sessions:
-            cancelling.kill(state, RiskScope.SESSION, number)
+        cancel_orders(state, user)
+
+
+def cancel_orders(state: EngineState, user: str) -> None:
+    """Cancel the orders of a user and its tenants."""
+    for number in _sessions(state, user):
+        cancelling.kill(state, RiskScope.SESSION, number)
+
+
+def _sessions(state: EngineState, user: str) -> list[int]:
+    return sorted(number for number, owner in state.users.items() if state.includes(user, owner))
 
 
 def check_enabled(state: EngineState, session: int) -> None:
@@ -56,8 +74,11 @@ def check_enabled(state: EngineState, session: int) -> None:
 
 
 def check_may_order(state: EngineState, session: int) -> None:
-    """Reject the order if the session's tenant or user is disabled or killed."""
+    """Reject the order if the session's tenant or user is disabled, closed, frozen or killed."""
     check_enabled(state, session)
+    customer = state.customer_status(state.tenants.get(owner := state.user(session), owner))
+    check(customer is not CustomerStatus.CLOSED, RejectReason.USER_DISABLED)
+    check(customer is not CustomerStatus.FROZEN, RejectReason.CUSTOMER_FROZEN)
     check(not any(status.killed for status in _statuses(state, session)), RejectReason.KILLED)
 
 

@@ -11,6 +11,8 @@ use crate::protocol::event_sink::EventSink;
 use crate::protocol::hash;
 use crate::venue::busts::Busts;
 use crate::venue::calendars::Calendars;
+use crate::venue::credentials::Credentials;
+use crate::venue::customers::Customers;
 use crate::venue::funds::Funds;
 use crate::venue::grace_periods::GracePeriods;
 use crate::venue::instrument_rules::InstrumentRules;
@@ -49,6 +51,8 @@ pub struct Engine {
     pub(crate) grace_periods: GracePeriods,
     pub(crate) users: Users,
     pub(crate) statuses: Statuses,
+    pub(crate) customers: Customers,
+    pub(crate) credentials: Credentials,
     pub(crate) prefetcher: Prefetcher,
 }
 
@@ -87,6 +91,8 @@ impl Engine {
             grace_periods: GracePeriods::default(),
             users: Users::default(),
             statuses: Statuses::default(),
+            customers: Customers::default(),
+            credentials: Credentials::default(),
             prefetcher: Prefetcher::default(),
         }
     }
@@ -151,6 +157,7 @@ impl Engine {
             self.trades.last_id += (last - trade_id).next_multiple_of(TRADES_KEPT as u64);
             self.trades.skipped.push(trade_id + 1..=self.trades.last_id);
             self.funds.sources.values_mut().for_each(|source| source.restored_after = source.last_number);
+            self.credentials.mark_restored();
         }
         is_allowed
     }

@@ -4,8 +4,8 @@
 use crate::book::prefetcher::LOOKAHEAD;
 use crate::engine::Engine;
 use crate::logic::{
-    FUNDS, GENERATIONS, GRACE_PERIODS, LIFE_CYCLES, LOGIC_VERSION, LOGIC_VERSION_MIN, ORDER_ADDRESSING, OWNERSHIP,
-    REPORTED_TRADES, USER_STATUS, VENUE_CONTROLS,
+    CUSTOMERS, FUNDS, GENERATIONS, GRACE_PERIODS, LIFE_CYCLES, LOGIC_VERSION, LOGIC_VERSION_MIN, ORDER_ADDRESSING,
+    OWNERSHIP, REPORTED_TRADES, USER_STATUS, VENUE_CONTROLS,
 };
 use crate::protocol::command::{CancelOrder, Command, PrefetchHint};
 use crate::protocol::decode::{Rejection, decode, decode_cancel};
@@ -18,7 +18,7 @@ use crate::venue::grace_periods::GracePeriods;
 impl Engine {
     /// Starts an epoch under logic `version`, which clears all account and group assignments. Returns false, with no
     /// change, if the version is unknown or too old for the engine's state: users, tenants, user statuses, skipped ids,
-    /// calendars, retired instruments, reported trades or funds.
+    /// calendars, retired instruments, reported trades, funds, customers or credentials.
     pub fn set_logic_version(&mut self, version: u32) -> bool {
         let is_known = (LOGIC_VERSION_MIN..=LOGIC_VERSION).contains(&version);
         let supports_statuses = version >= USER_STATUS || self.statuses.is_empty() && !self.users.has_tenants();
@@ -28,6 +28,8 @@ impl Engine {
         let supports_state =
             supports_state && (version >= self.logic_version.min(REPORTED_TRADES) || !self.busts.has_reported());
         let supports_state = supports_state && (version >= FUNDS || !self.has_funds());
+        let supports_state =
+            supports_state && (version >= CUSTOMERS || self.customers.count() == 0 && self.credentials.is_empty());
         let is_allowed = is_known && supports_state && (version >= OWNERSHIP || self.users.sessions().is_empty());
         if is_allowed {
             self.reset_ownership(version);
@@ -153,6 +155,9 @@ impl Engine {
             Command::SetUserStatus(_) if self.logic_version < USER_STATUS => {
                 return self.reject(session, &Rejection::unknown(command.template()), events);
             }
+            Command::Customer(_) if self.logic_version < CUSTOMERS => {
+                return self.reject(session, &Rejection::unknown(command.template()), events);
+            }
             Command::AmendInstrument(_) | Command::DelistInstrument(_) if self.logic_version < LIFE_CYCLES => {
                 return self.reject(session, &Rejection::unknown(command.template()), events);
             }
@@ -248,6 +253,7 @@ impl Engine {
             Command::SetLimits(limits) => self.set_limits(session, limits, events),
             Command::SetPosition(position) => self.set_position(session, position, events),
             Command::SetKillSwitch(switch) => self.set_kill_switch(session, switch, events),
+            Command::Customer(command) => self.apply_customer_command(session, command, events),
             Command::SetUserStatus(set) => self.set_user_status(session, set, events),
             Command::Funds(command) => self.apply_funds_command(session, command, events),
             // Drop copies are the sequencer's job.

@@ -36,6 +36,8 @@ pub use protocol::trailer::trailer;
 pub use protocol::{command, downgrade, event, fees, hash, message, rows};
 pub use queue::{QueuePosition, QueuedOrder};
 pub use recent_trades::RecentTrade;
+pub use venue::credentials::BindingStatus;
+pub use venue::customers::CustomerStatus;
 pub use venue::life_cycles::ListingStatus;
 pub use venue::statuses::UserStatus;
 pub use venue::users::{OPERATOR, UserName};

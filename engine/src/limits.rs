@@ -70,6 +70,25 @@ pub const RISK_ENTRIES_OWN_MAX: usize = RISK_ENTRIES_MAX / 2;
 /// and each takes memory.
 pub const RESTRICTED_USERS_MAX: usize = 1 << 16;
 
+/// Maximum customers. Closed ones count, because their names stay taken; each keeps about 120 bytes.
+pub const CUSTOMERS_MAX: usize = 1 << 22;
+
+/// Maximum valid keys of one customer: as many as may share a logon. As many revoked ones are remembered.
+pub const CUSTOMER_KEYS_MAX: usize = 256;
+
+/// Maximum valid and revoked keys of all customers, at about 100 bytes each.
+pub const KEYS_MAX: usize = 1 << 23;
+
+/// Maximum rate limit of a customer's key, as for a key in a gateway's file.
+pub const KEY_RATE_MAX: u32 = 999_999;
+
+/// Changes of customers that a reader can fetch one by one. A reader that is further behind fetches all customers.
+pub const CUSTOMER_CHANGES_KEPT: usize = 1 << 18;
+
+/// Maximum aliases of gateways' clients, and maximum bindings including those of removed clients: one for each session
+/// that a venue can have.
+pub const CLIENTS_MAX: usize = 1 << 20;
+
 /// Shortest window of a message rate limit.
 pub const RATE_INTERVAL_MIN_NS: i64 = 1_000_000;
 

@@ -6,6 +6,7 @@ pub mod calendars;
 pub mod command;
 pub mod command_fields;
 pub mod command_row;
+pub mod customers;
 pub mod decode;
 pub mod downgrade;
 pub mod encode;

@@ -6,6 +6,7 @@
 //! and memory use is bounded by the input's length.
 
 mod calendars;
+mod customers;
 mod error;
 mod fills;
 mod format;
@@ -37,6 +38,8 @@ pub const MAGIC: [u8; 8] = *b"SRTMENGN";
 const VENUE: [u8; 4] = *b"VENU";
 const USERS: [u8; 4] = *b"USER";
 const TENANTS: [u8; 4] = *b"TENA";
+const CUSTOMERS: [u8; 4] = *b"CUST";
+const CREDENTIALS: [u8; 4] = *b"CRED";
 const STATUSES: [u8; 4] = *b"STAT";
 const INSTRUMENTS: [u8; 4] = *b"INST";
 const QUEUES: [u8; 4] = *b"QUEU";
@@ -53,6 +56,12 @@ impl Engine {
     pub fn snapshot(&self) -> Vec<u8> {
         let mut writer = Writer::new(MAGIC, format_version(self.logic_version));
         writer.section(VENUE, |out| self.save_venue(out));
+        if self.customers.count() != 0 {
+            writer.section(CUSTOMERS, |out| self.save_customers(self.users.by_name().map(|(_, user)| user), out));
+        }
+        if !self.credentials.is_empty() {
+            writer.section(CREDENTIALS, |out| self.save_credentials(out));
+        }
         if self.logic_version >= OWNERSHIP {
             writer.section(USERS, |out| self.save_users(out));
         }
@@ -70,7 +79,7 @@ impl Engine {
             writer.section(CALENDARS, |out| self.save_calendars(out));
         }
         if self.has_funds() {
-            writer.section(FUNDS, |out| self.save_funds(None, out));
+            writer.section(FUNDS, |out| self.save_funds(None, true, out));
             writer.section(SETTLEMENTS, |out| self.save_settlements(out));
         }
         writer.finish()
@@ -81,6 +90,12 @@ impl Engine {
         let mut sections = Sections::open(bytes, MAGIC)?;
         let mut engine = sections.read(VENUE, Self::load_venue)?;
         sections.check_format(engine.logic_version)?;
+        if engine.logic_version >= crate::logic::CUSTOMERS && sections.is_next(CUSTOMERS) {
+            sections.read(CUSTOMERS, |reader| engine.load_customers(reader))?;
+        }
+        if engine.logic_version >= crate::logic::CUSTOMERS && sections.is_next(CREDENTIALS) {
+            sections.read(CREDENTIALS, |reader| engine.load_credentials(reader))?;
+        }
         if engine.logic_version >= OWNERSHIP {
             sections.read(USERS, |reader| engine.load_users(reader))?;
         }

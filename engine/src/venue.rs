@@ -3,6 +3,8 @@
 
 pub mod busts;
 pub mod calendars;
+pub mod credentials;
+pub mod customers;
 pub mod funds;
 pub mod grace_periods;
 pub mod instrument_rules;

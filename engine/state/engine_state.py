@@ -4,7 +4,9 @@ from collections import defaultdict
 from dataclasses import dataclass, field
 
 from seriatim.engine.commands import Instrument, SetInstrumentRules, SetLimits
+from seriatim.engine.customers import Customer, CustomerStatus
 from seriatim.engine.events import Event
+from seriatim.engine.state.credentials import Credentials
 from seriatim.engine.state.funds import FundsState, Settlement
 from seriatim.engine.state.limits import TIME_MAX
 from seriatim.engine.state.order import Order
@@ -184,6 +186,9 @@ class EngineState:
     """The user of each tenant."""
     statuses: dict[str, UserStatus] = field(default_factory=dict)
     """Statuses other than the default, by user or tenant."""
+    customers: dict[str, Customer] = field(default_factory=dict)
+    customer_revision: int = 0
+    credentials: Credentials = field(default_factory=Credentials)
     assigned: list[Assignment] = field(default_factory=list)
     calendars: dict[str, Timetable] = field(default_factory=dict)
     calendar_draft: dict[int, Timetable] = field(default_factory=dict)
@@ -194,6 +199,10 @@ class EngineState:
     """The list that receives the tasks started by the current frame."""
     events: list[Event] = field(default_factory=list)
     funds: FundsState = field(default_factory=FundsState)
+
+    def customer_status(self, name: str) -> CustomerStatus | None:
+        """Return the status of a customer, or None for any other name."""
+        return self.customers[name].status if name in self.customers else None
 
     def book(self, instrument: int | None) -> Book:
         """Return an instrument's book, or reject the command if it is not defined."""

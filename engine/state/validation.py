@@ -1,16 +1,19 @@
 """Stateless validation of instrument terms and rules, and of the limits of sessions and accounts."""
 
 import math
+import re
 from decimal import Decimal
 from fractions import Fraction
 
 from seriatim.engine.commands import ConfigureSession, Instrument, SetInstrumentRules, SetLimits
+from seriatim.engine.customers import IssueKey
 from seriatim.engine.sizes import size_parts
 from seriatim.engine.state.limits import (
     AMENDMENTS_MAX,
     EXPONENT_MAX,
     GRACE_MAX_NS,
     INSTRUMENTS_MAX,
+    KEY_RATE_MAX,
     PRICE_MAX,
     QUANTITY_MAX,
     RATE_INTERVAL_MAX_NS,
@@ -104,6 +107,26 @@ def phase_during_halt(phase: TradingPhase) -> TradingPhase:
 def is_user_name(name: str) -> bool:
     """Return True for a non-empty name of graphic ASCII characters."""
     return name != OPERATOR and all("!" <= letter <= "~" for letter in name)
+
+
+def is_alias(name: str) -> bool:
+    """Return True for the name of a gateway's client, as a command carries it."""
+    return bool(re.fullmatch("(key:|fix:|a )[!-~]+", name))
+
+
+def is_spelling(name: str) -> bool:
+    """Return True for a name that stands for another."""
+    return is_alias(name) or bool(re.fullmatch("(user|venue|tenant):[!-~]+", name))
+
+
+def is_customer_name(name: str) -> bool:
+    """Return True for a user name that stands for no other."""
+    return is_user_name(name) and not is_spelling(name)
+
+
+def is_valid_key(key: IssueKey) -> bool:
+    """Return True if a key has a hash, and rates that are in range."""
+    return bool(key.key_hash.strip("0")) and max(key.requests_per_second, key.orders_per_second) <= KEY_RATE_MAX
 
 
 def is_trader_name(name: str) -> bool:

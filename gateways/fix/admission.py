@@ -9,7 +9,7 @@ from datetime import datetime
 from seriatim._transport.session_claim import Claim
 from seriatim.auth._credentials import client_fingerprint
 from seriatim.errors import SeriatimError
-from seriatim.gateways.fix.cluster_clients import IssuedClient
+from seriatim.gateways.fix.cluster_clients import IssuedClient, tenant_label
 from seriatim.gateways.fix.settings import FixConfig
 
 BEGIN_STRING, SENDER_COMP_ID, TARGET_COMP_ID = 8, 49, 56
@@ -75,11 +75,6 @@ class Logon:
     def tenant(self) -> str:
         """The tenant label for a firm that has no venue user. Its sessions share accounts and self-trade groups."""
         return tenant_label(self.comp_id, self.target)
-
-
-def tenant_label(comp_id: str, venue_comp_id: str) -> str:
-    """Return the label of a firm's tenant."""
-    return f"FIX {comp_id}->{venue_comp_id}"
 
 
 @dataclass

@@ -8,6 +8,7 @@ from seriatim.auth._credentials import client_fingerprint, credential
 from seriatim.cluster.settings.gateways.entries import credential_value
 from seriatim.cluster.settings.gateways.view import GatewayView
 from seriatim.cluster.settings.planner import SECRETS, Value
+from seriatim.gateways.credentials.lister import ClientOwner
 from seriatim.gateways.fix.settings import Counterparty, FixConfig
 
 NOBODY = Counterparty(comp_id="NOBODY", disabled=True)
@@ -68,6 +69,23 @@ def with_cluster_clients(config: FixConfig, view: GatewayView, *, is_closed: boo
     )
     parties = parties or ((NOBODY,) if is_closed else ())
     return config if parties == config.counterparties else replace(config, counterparties=parties)
+
+
+def client_owners(config: FixConfig, view: GatewayView) -> dict[str, ClientOwner]:
+    """The owner of each trading client that is not revoked. A disabled client keeps its owner."""
+    salt, refused = view.tag_key or config.venue.key.hex(), set(view.refused.values())
+    return {
+        party.comp_id: ClientOwner(party.user)
+        if party.user
+        else ClientOwner("", tenant_label(party.comp_id, config.comp_id), _fingerprint(party, config), salt)
+        for party in config.counterparties
+        if party.may_trade and party is not NOBODY and not (party.disabled and party.comp_id in refused)
+    }
+
+
+def tenant_label(comp_id: str, venue_comp_id: str) -> str:
+    """Return the label of a firm's tenant."""
+    return f"FIX {comp_id}->{venue_comp_id}"
 
 
 def _fingerprint(party: Counterparty, config: FixConfig) -> str:

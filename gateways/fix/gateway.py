@@ -13,6 +13,7 @@ import os
 import threading
 import time
 from collections.abc import Callable
+from concurrent import futures
 from contextlib import ExitStack, suppress
 from dataclasses import replace
 from datetime import UTC, datetime
@@ -34,8 +35,9 @@ from seriatim.cluster.settings.gateways.view import GatewayView
 from seriatim.config import IPC, ClientConfig, check_settings
 from seriatim.errors import ConfigError, LogonRefused, SeriatimError
 from seriatim.gateways.credentials.follower import CredentialFollower
+from seriatim.gateways.credentials.lister import ClientLister
 from seriatim.gateways.fix.admission import Admit, AdmittedClient, Logon, NotAdmitted, admission, claim_of
-from seriatim.gateways.fix.cluster_clients import credential_of, listed_clients, with_cluster_clients
+from seriatim.gateways.fix.cluster_clients import client_owners, credential_of, listed_clients, with_cluster_clients
 from seriatim.gateways.fix.drop_copies import DropCopies
 from seriatim.gateways.fix.funds_warnings import FundsWarnings
 from seriatim.gateways.fix.instrument_lookup import NO_INSTRUMENTS, InstrumentLookup
@@ -72,6 +74,8 @@ LOGON_STATUS_DELAY_S = 0.1
 VENUE_REFUSES = "the venue refused the session: "
 LOGON_REFUSED = "the logon was refused: "
 MARKET_RESTART_DELAY_S = 1.0
+LIST_TIMEOUT_S = 1.5
+"""Time that a start or reload waits until the log has its clients, so that a command can name them afterwards."""
 NICENESS = 5
 REVOKED, REVOKED_LOGOUT_S = "The client's access has been revoked or changed", 0.5
 
@@ -104,6 +108,7 @@ class FixGateway:
         self._subscribers: set[int] = set()
         self._recorder_pool = RecorderConnectionPool()
         self._owners = SessionOwners(config, self._query_sessions, has_custom_admit=admit is not None)
+        self._lister, self._is_listing = ClientLister("fix:", lambda: self._venue, _file), False
         self._funds_warnings = FundsWarnings()
         self._logons = LogonQueue(time.monotonic())
         self.has_started = False
@@ -212,7 +217,10 @@ class FixGateway:
             self._owners.close()
         self._view = self._follower.view
         self._set_clients(self._merged(config, view))
+        self._list_clients(view)
         self.run(lambda: not self._revoked)  # a Logout must be in the log before the leader ends its logon
+        if self.has_started:
+            futures.wait([self._lister.listed], LIST_TIMEOUT_S)
 
     def _merged(self, config: FixConfig, view: GatewayView) -> FixConfig:
         return with_cluster_clients(config, view, is_closed=self._follower.has_had_entries)
@@ -230,12 +238,17 @@ class FixGateway:
             self._view, config = view, self._merged(self._own_config, view)
             if config.counterparties != self.config.counterparties:
                 self._set_clients(config)
+            self._list_clients(view)
         for client, deadline in list(self._revoked.items()):
             if client not in self._clients or time.monotonic() >= deadline:
                 del self._revoked[client]
                 self._gateway.refuse(client, REVOKED)
         if is_awaited and not self._revoked:
             self._follower.applied.set()
+
+    def _list_clients(self, view: GatewayView) -> None:
+        if self._is_listing:
+            self._lister.update({} if self._custom_admit else client_owners(self.config, view))
 
     def _set_clients(self, config: FixConfig) -> None:
         if self.has_started:
@@ -292,6 +305,7 @@ class FixGateway:
         self._owners.close()
         self._lookup.close()
         self._funds_warnings.close()
+        self._lister.close()
         self._recorder_pool.close()
 
     def __exit__(self, *_: object) -> None:
@@ -398,8 +412,13 @@ class FixGateway:
         # A new leader continues the same log, so clients need not wait for a recorder, which may have failed too.
         if not (self.has_started and self._addresses.is_cluster):
             self._load_instruments()
-        if not self.has_started:
+        if self.has_started:
+            self._lister.compare()
+        else:
             self._sync_clients()
+            self._is_listing = True
+            self._list_clients(self._view)
+            futures.wait([self._lister.listed], LIST_TIMEOUT_S)
             self._funds_warnings.start(self.config)
         self._gateway.serve(connection)
         self._lookup.resume()
@@ -425,8 +444,10 @@ class FixGateway:
                 self._gateway.log_on(client, self._admission(client, logon.comp_id, takeover_wait_ns), claim)
 
     def _is_held(self, logon: Logon, since: float) -> bool:
-        """True if a logon must wait for a renumbering, the session list or the instruments."""
-        if logon.name == self.operations.renumbering:
+        """True if a logon must wait for a renumbering, its client's listing, the session list or the instruments."""
+        if logon.name == self.operations.renumbering or (
+            self._lister.is_pending(logon.comp_id) and not self._logons.is_refusing
+        ):
             return True
         has_instruments = self._watch.has_resumed or time.monotonic() >= since + RESUME_TIMEOUT_S
         return not (self._logons.is_refusing or (self._owners.can_choose(logon, since) and has_instruments))

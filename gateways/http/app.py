@@ -15,7 +15,7 @@ from starlette.types import ASGIApp
 from seriatim._common.log import Log
 from seriatim.errors import SeriatimError
 from seriatim.gateways.http import schema
-from seriatim.gateways.http.auth import Authenticator
+from seriatim.gateways.http.auth import Authenticator, secret_of
 from seriatim.gateways.http.body import BodyReader
 from seriatim.gateways.http.errors import HttpError
 from seriatim.gateways.http.market_data import MarketDataServer
@@ -63,11 +63,11 @@ def make_app(
     app = FastAPI(title="Seriatim", version="1", description=DESCRIPTION, openapi_url=None)
     app.add_route("/openapi.json", _openapi(app), include_in_schema=False)
     app.router.redirect_slashes = False  # /orders/ may be /orders/ID without its id
-    input_checks = [Depends(_input_check(bodies))]
+    input_checks = [Depends(_input_check(bodies, auth))]
     app.include_router(trading.router, dependencies=input_checks)
     app.include_router(FundsRoutes(auth, venue, reader).router, dependencies=input_checks)
     market = MarketRoutes(auth, market_data, config, venue, reader.funds)
-    app.include_router(market.router, dependencies=input_checks)
+    app.include_router(market.router, dependencies=[Depends(_input_check(bodies, auth, is_private=False))])
     app.include_router(StreamRoutes(auth, venue, reader).router)
     app.include_router(OrderEntryRoutes(auth, venue).router)
     app.include_router(HistoryRoutes(auth, venue, reader).router, dependencies=input_checks)
@@ -99,14 +99,17 @@ def check_parameters(request: Request) -> None:
             raise HttpError(422, "invalid_request", f"the parameter {name!r} takes one value")
 
 
-def _input_check(bodies: BodyReader) -> Callable[[Request], Awaitable[None]]:
+def _input_check(
+    bodies: BodyReader, auth: Authenticator, *, is_private: bool = True
+) -> Callable[[Request], Awaitable[None]]:
     async def check(request: Request) -> None:
         """Refuse input that the route would ignore: `DELETE /orders` with an ignored filter would cancel all orders.
-        Raises HttpError.
+        Then look up a customer's key. Raises HttpError.
         """
         check_parameters(request)
         if request.method in ("GET", "DELETE") and (await bodies.read(request)).strip() not in EMPTY_BODIES:
             raise HttpError(422, "invalid_request", f"{request.method} takes no body; a filter belongs in the query")
+        await auth.look_up(secret_of(request), must_be_current=is_private and request.method == "GET")
 
     return check
 

@@ -7,6 +7,7 @@ from starlette.requests import HTTPConnection
 from seriatim._core.http_server import Throttle
 from seriatim.auth._api_keys import IMPLIED_SCOPES
 from seriatim.gateways.http.cluster_keys import credential_of
+from seriatim.gateways.http.customer_keys import CustomerKeys
 from seriatim.gateways.http.errors import HttpError, key_revoked
 from seriatim.gateways.http.key_directory import Owner
 from seriatim.gateways.http.key_sessions import USER_SESSION_NAME, default_name
@@ -73,9 +74,10 @@ class KeyHolder:
 
 
 class Authenticator:
-    """Checks requests against the configured API keys."""
+    """Checks requests against the configured API keys, and against the customers'."""
 
-    def __init__(self, keys: tuple[ApiKey, ...]) -> None:
+    def __init__(self, keys: tuple[ApiKey, ...], customer_keys: CustomerKeys) -> None:
+        self._customer_keys, self._customers = customer_keys, dict[str, KeyHolder]()
         self._holders = {key.hash: KeyHolder(key) for key in keys}
         self._by_header: dict[bytes, KeyHolder] = {}
         """Cache of Authorization headers that have authenticated before, which covers most requests."""
@@ -88,6 +90,19 @@ class Authenticator:
         kept = {key_hash: caller for key_hash, caller in self._holders.items() if not caller.revoked.is_set()}
         self._holders = {key.hash: kept.get(key.hash) or KeyHolder(key) for key in keys}
         self._by_header.clear()
+
+    def revoke_customer_key(self, key_hash: str) -> None:
+        """End the requests and WebSockets of a customer's key."""
+        if caller := self._customers.pop(key_hash, None):
+            caller.update(None)
+
+    async def look_up(self, secret: str, *, must_be_current: bool) -> None:
+        """Fetch the customers' latest keys, if authorizing this one needs them. A known key need not be current for a
+        command, because the leader refuses a revoked one. Raises HttpError.
+        """
+        key_hash = hash_of(secret)
+        if secret and key_hash not in self._holders and (must_be_current or key_hash not in self._customers):
+            await self._customer_keys.refresh()
 
     def authorize(self, connection: HTTPConnection, scope: Scope | None) -> KeyHolder:
         """Authenticate a request, check its scope (None accepts any key) and count it. Raises HttpError."""
@@ -121,14 +136,16 @@ class Authenticator:
         value = header(connection.scope["headers"], b"authorization") or b""
         if (caller := self._by_header.get(value)) is not None:
             return caller
-        scheme, _, secret = value.decode("latin-1").partition(" ")
-        caller = self._holder_of_key(secret.strip() if scheme.lower() == "bearer" else "")
-        if value == f"Bearer {secret.strip()}".encode("latin-1"):  # caching one spelling bounds the cache
+        caller = self._holder_of_key(secret := secret_of(connection))
+        is_usual = value == f"Bearer {secret}".encode("latin-1")  # caching one spelling bounds the cache
+        if is_usual and caller.key.hash in self._holders:
             self._by_header[value] = caller
         return caller
 
     def _holder_of_key(self, secret: str) -> KeyHolder:
-        caller = self._holders.get(hash_of(secret))
+        caller = self._holders.get(key_hash := hash_of(secret)) or self._customers.get(key_hash)
+        if caller is None and secret and (key := self._customer_keys.get(key_hash)):
+            caller = self._customers[key_hash] = KeyHolder(key)
         if caller is None and secret:
             raise HttpError(401, "wrong_key", "unknown API key; create one with `seriatim gateway key`")
         if caller is None:
@@ -140,6 +157,12 @@ def _admit(caller: KeyHolder, scope: Scope | None) -> KeyHolder:
     caller.check_scope(scope)
     caller.take_request()
     return caller
+
+
+def secret_of(connection: HTTPConnection) -> str:
+    """Return the key in the `Authorization` header; empty if there is none."""
+    scheme, _, secret = (header(connection.scope["headers"], b"authorization") or b"").decode("latin-1").partition(" ")
+    return secret.strip() if scheme.lower() == "bearer" else ""
 
 
 def header(headers: Headers, name: bytes) -> bytes | None:

@@ -4,10 +4,11 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Any
 
-from seriatim.auth._credentials import credential, key_fingerprint
+from seriatim.auth._credentials import CUSTOMER_KEY, FINGERPRINT_BYTES, credential, key_fingerprint
 from seriatim.cluster.settings.gateways.entries import credential_value
 from seriatim.cluster.settings.gateways.view import GatewayView
 from seriatim.cluster.settings.planner import Value
+from seriatim.gateways.http.customer_keys import CustomerKey
 from seriatim.gateways.http.keys import ApiKey
 from seriatim.gateways.http.settings import HttpConfig
 
@@ -21,7 +22,9 @@ class ClusterKey(ApiKey):
 
 
 def credential_of(key: ApiKey) -> bytes:
-    """The credential that a key's logons name; empty at a single node."""
+    """The credential that a key's logons name; empty for a key in the settings of a single node."""
+    if isinstance(key, CustomerKey):
+        return CUSTOMER_KEY + bytes.fromhex(key.hash)[:FINGERPRINT_BYTES]
     return credential("api-key", key.name, key_fingerprint(key.hash)) if isinstance(key, ClusterKey) else b""
 
 

@@ -12,6 +12,8 @@ from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim.client._named_sessions import GatewaySession, NamedSession, gateway_sessions, named_sessions
 from seriatim.config import ClientConfig
 from seriatim.errors import NoAnswer, SeriatimError
+from seriatim.gateways.credentials.lister import ClientOwner
+from seriatim.gateways.http.cluster_keys import ClusterKey
 from seriatim.gateways.http.key_sessions import (
     DIGEST_BYTES,
     PREFIX,
@@ -49,7 +51,8 @@ class Owner(NamedTuple):
 
 class KeyDirectory:
     """The keys and their sessions. `config` returns the current settings. `logs_on` is true for an owner whose logon
-    records its tag; `record_tag` records any other, in the name of the given tenant.
+    records its tag; `record_tag` records any other, in the name of the given tenant. `on_owners` gets each key's
+    owner before that key is used, and `is_customer` is true for a user who trades with keys from the log.
     """
 
     def __init__(
@@ -57,7 +60,10 @@ class KeyDirectory:
         config: Callable[[], ClientConfig],
         logs_on: Callable[[Owner], bool],
         record_tag: Callable[[KeySession, str], Awaitable[None]],
+        on_owners: Callable[[dict[str, ClientOwner]], None],
+        is_customer: Callable[[str], bool],
     ) -> None:
+        self._on_owners, self._is_customer = on_owners, is_customer
         self._config, self._logs_on, self._record_tag = config, logs_on, record_tag
         self.sessions: dict[str, KeySession] = {}
         """The session of each key without a user, by `default_name`."""
@@ -148,6 +154,7 @@ class KeyDirectory:
         disabled = {state.name for state in states if state.is_disabled and state.owner == self._config().user}
         funded, tags = await self._affected_funds(sessions), {it.name: it.client_tag for it in sessions}
         self.sessions, unclaimed = self._key_changes.assign(sessions, stopped, funded)
+        self._on_owners({key.name: self._owner_of(key) for key in self.keys})
         for name, (tenant, tag, _) in self.sessions.items():
             if funded.get(tenant) and tags.get(tenant, tag)[DIGEST_BYTES:] != tag[DIGEST_BYTES:]:
                 log.warning(
@@ -174,9 +181,15 @@ class KeyDirectory:
             if key_session.is_tag_stale and not logs_on:
                 # A disabled tenant cannot log on, so the gateway does so in its own name. The session keeps its tenant.
                 await self._record_tag(key_session, "" if is_disabled else key_session.name)
-        warn_of_unserved_users(self.keys, states)
+        warn_of_unserved_users(self.keys, [it for it in states if not self._is_customer(it.owner)])
         for record in stale_records(self.keys, states, sessions):
             await self._record_tag(record, "")
+
+    def _owner_of(self, key: ApiKey) -> ClientOwner:
+        if key.user:
+            return ClientOwner(key.user)
+        salt = key.tag_key if isinstance(key, ClusterKey) else ""
+        return ClientOwner("", self.sessions[default_name(key)].name, key.hash, salt)
 
     async def _affected_funds(self, sessions: list[NamedSession]) -> dict[str, str]:
         """Return the `tenant_funds` of the changed keys, including those of a reload that comes meanwhile."""

@@ -6,7 +6,7 @@ from collections.abc import Awaitable, Callable, Iterable
 from contextlib import suppress
 from functools import partial
 
-from seriatim.auth._credentials import CREDENTIALS_MAX
+from seriatim.auth._credentials import CREDENTIALS_MAX, CUSTOMER_KEY
 from seriatim.client import Link
 from seriatim.errors import SeriatimError
 from seriatim.gateways.credentials.node_check import are_valid, name_credentials
@@ -47,11 +47,15 @@ class LogonKeys:
             await self._replace(trader, trader.credentials | {credential})
 
     async def release(self, traders: Iterable[TradingSession], valid: set[bytes]) -> None:
-        """Take all other keys off these logons, which then outlast the revocation of those keys."""
-        for trader in [each for each in traders if each.credentials - valid]:
+        """Take the settings' other keys off these logons, which then outlast the revocation of those keys."""
+
+        def removed(trader: TradingSession) -> set[bytes]:
+            return {each for each in trader.credentials - valid if not each.startswith(CUSTOMER_KEY)}
+
+        for trader in list(filter(removed, traders)):
             async with self._lock:
                 with suppress(SeriatimError):  # then the leader ends the logon
-                    trader.credentials &= valid
+                    trader.credentials -= removed(trader)
                     await is_in_use(trader.submit, "\0barrier")  # afterwards none of their commands can be resent
                     await self._replace(trader, trader.credentials)
 

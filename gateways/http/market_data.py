@@ -96,6 +96,16 @@ class MarketDataServer:
             self._gateway.replace_tls(tls.pems)
         self._gateway.replace_keys(_reader_key_hashes(keys))
 
+    def change_customer_keys(self, revoked: list[str], issued: list[str]) -> None:
+        """Revoke and then accept the keys with these hashes."""
+        if self.address is not None:
+            for hashes, is_valid in (revoked, False), (issued, True):
+                self._gateway.change_customer_keys([(bytes.fromhex(each), is_valid) for each in hashes])
+
+    def take_new_client(self) -> bool:
+        """Return True if a client has connected to the WebSocket since the last call."""
+        return self._gateway.take_new_client()
+
     def _listener(self) -> Any:
         if self._config.market_listen is not None:
             return nonblocking_listener(self._config.market_listen)

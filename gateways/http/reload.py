@@ -39,6 +39,7 @@ class GatewayReload:
         self._follower, self._tasks = follower, set[asyncio.Task[None]]()
         self._applied_view: GatewayView | None = None
         self._loop, self._loop_thread = asyncio.get_running_loop(), threading.current_thread()
+        venue.customer_keys.subscribe(self._change_customer_keys)
         if follower.is_cluster:
             follower.on_change = partial(self._loop.call_soon_threadsafe, self._follow)
             self._follow()
@@ -56,11 +57,18 @@ class GatewayReload:
             """A key must leave its user's logon before it is revoked, or the leader ends that for all its keys."""
             self._apply(config, tls, view)
             await asyncio.wait(self._tasks, timeout=RELEASE_TIMEOUT_S)
+            await self._venue.wait_until_listed(RELEASE_TIMEOUT_S)
 
         if threading.current_thread() is self._loop_thread:
             self._apply(config, tls, view)
         else:
             asyncio.run_coroutine_threadsafe(apply_and_release(), self._loop).result()
+
+    def _change_customer_keys(self, revoked: list[str], issued: list[str]) -> None:
+        self._market_data.change_customer_keys(revoked, issued)
+        for key_hash in revoked:
+            self._auth.revoke_customer_key(key_hash)
+            self._venue.dispatcher.revoke_grant(bytes.fromhex(key_hash))
 
     def _follow(self) -> None:
         if (view := self._follower.view) == self._applied_view:  # replacing many keys stalls the loop

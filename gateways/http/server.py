@@ -73,6 +73,7 @@ def serve(
                     counts=counts,
                     follower=follower,
                     on_keys=_on_keys,
+                    file=_file,
                 )
             )
 
@@ -113,6 +114,7 @@ async def _serve(
     counts: Counts,
     follower: CredentialFollower,
     on_keys: Callable[[KeyDirectory], None],
+    file: Path | None,
 ) -> None:
     async def tick() -> None:
         venue.dispatcher.tick(formatdate(usegmt=True))
@@ -121,8 +123,10 @@ async def _serve(
         counts["subscribers"], counts["subscribers let go"] = market_data.subscriber_counts()
         counts["connected"] = not venue.is_unreachable
         counts.write()
+        if market_data.take_new_client() or venue.customer_keys.has_customers:
+            venue.customer_keys.start_refresh()
 
-    venue, bodies = VenueLink(config.venue, config.outage_timeout_s), BodyReader()
+    venue, bodies = VenueLink(config.venue, config.outage_timeout_s, file), BodyReader()
     if not await _run_startup_step(venue.start, ended, retries=bool(config.venue.members)):
         return
     reader = SessionReader(venue)
@@ -133,7 +137,7 @@ async def _serve(
         if not await _run_startup_step(functools.partial(venue.load, keys), ended, retries=has_recorder):
             return
         tls = config.tls
-        auth = Authenticator(venue.directory.keys)
+        auth = Authenticator(venue.directory.keys, venue.customer_keys)
         app = make_app(config, venue, bodies, market_data, auth, reader=reader)
         metrics = RequestMetrics(app, counts, venue.dispatcher)
         connections = Connections(metrics, venue.dispatcher, config.silence_s, None if tls else market_data.address)

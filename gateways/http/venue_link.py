@@ -13,6 +13,7 @@ import contextlib
 import time
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
+from pathlib import Path
 from typing import TypeVar
 
 from starlette.requests import HTTPConnection
@@ -26,13 +27,15 @@ from seriatim.client import Link, LinkSession
 from seriatim.client._named_sessions import GatewaySession, gateway_sessions, named_sessions
 from seriatim.config import ClientConfig
 from seriatim.errors import ConfigError, Disconnected, LogonRefused, OutcomeUnknown, SeriatimError
+from seriatim.gateways.credentials.lister import ClientLister
 from seriatim.gateways.credentials.node_check import log_on
 from seriatim.gateways.http.auth import KeyHolder
 from seriatim.gateways.http.cluster_keys import credential_of
+from seriatim.gateways.http.customer_keys import CustomerKeys
 from seriatim.gateways.http.errors import HttpError, venue_busy, venue_unreachable
 from seriatim.gateways.http.instrument_directory import InstrumentDirectory
 from seriatim.gateways.http.key_directory import KeyDirectory, Owner
-from seriatim.gateways.http.key_sessions import KeySession
+from seriatim.gateways.http.key_sessions import PREFIX, KeySession
 from seriatim.gateways.http.key_users import user_tags
 from seriatim.gateways.http.keys import ApiKey
 from seriatim.gateways.http.logon_keys import LogonKeys
@@ -70,7 +73,7 @@ class VenueLink:
     Without `outage_timeout_s`, commands are refused as soon as a single node is lost, and the sessions stay.
     """
 
-    def __init__(self, config: ClientConfig, outage_timeout_s: int | None = None) -> None:
+    def __init__(self, config: ClientConfig, outage_timeout_s: int | None = None, file: Path | None = None) -> None:
         self.codec = OrderCodec()
         self._config, self._outage_timeout_s = config, outage_timeout_s
         self._outage_end: asyncio.Future[None] | None = None
@@ -83,7 +86,15 @@ class VenueLink:
         self._logon_keys = LogonKeys(self._link, self._run_when_reachable)
         self.recorder_pool = RecorderConnectionPool()
         self._logons: dict[Owner, asyncio.Future[TradingSession | None]] = {}
-        self.directory = KeyDirectory(lambda: self._config, lambda owner: owner in self._logons, self._record_tag)
+        self.customer_keys = CustomerKeys(lambda: self._config, self.recorder_pool)
+        self._lister = ClientLister("key:", lambda: self._config, file)
+        self.directory = KeyDirectory(
+            lambda: self._config,
+            lambda owner: owner in self._logons,
+            self._record_tag,
+            self._lister.update,
+            self.customer_keys.may_trade,
+        )
         self._reloading: asyncio.Task[None] | None = None
         self._refused_at: dict[Owner, float] = {}
         self._refusal_log = ThrottledLog("seriatim.http")
@@ -110,7 +121,18 @@ class VenueLink:
         that no key owns. Raises SeriatimError; the call can then be retried.
         """
         await self.instruments.load()
+        if error := await self.customer_keys.start_refresh():
+            raise error
         await self.directory.load(keys, self.recorder_pool)
+        await self.wait_until_listed(self._config.timeout_s)
+
+    async def wait_until_listed(self, timeout_s: float) -> None:
+        """Wait until the log has the changed keys, but at most this long."""
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(timeout_s):
+                if self._reloading is not None:
+                    await asyncio.wait([self._reloading])
+                await asyncio.shield(asyncio.wrap_future(self._lister.listed))
 
     def reload(self, keys: tuple[ApiKey, ...], venue: ClientConfig) -> None:
         """Adopt new API keys, and the key and CA of `venue`. Changed keys that have no user are logged off, and their
@@ -186,7 +208,9 @@ class VenueLink:
             trader.cancel_on_disconnect.stop()
         self._timeout_timer.cancel()
         self._is_stopping = True
-        await self.instruments.close()
+        await asyncio.gather(
+            self.instruments.close(), self.customer_keys.close(), asyncio.to_thread(self._lister.close)
+        )
         if self._reconnecting is not None:
             await self._reconnecting  # a thread is using the link and cannot be cancelled
         async with self._link_lock:
@@ -294,9 +318,10 @@ class VenueLink:
         check_session_name(owner.session)
         if owner.user:
             return owner.session
-        if self._reloading is not None and owner.session not in self.directory.sessions:
-            await asyncio.wait([self._reloading], timeout=self._config.timeout_s)
-        if (key_session := self.directory.sessions.get(owner.session)) is None:
+        name = owner.session.removeprefix(PREFIX)
+        if owner.session not in self.directory.sessions or self._lister.is_pending(name):
+            await self.wait_until_listed(self._config.timeout_s)
+        if (key_session := self.directory.sessions.get(owner.session)) is None or self._lister.is_pending(name):
             raise venue_unreachable()
         return key_session.name
 
@@ -533,6 +558,7 @@ class VenueLink:
         log.info("venue connection restored")
         self._checked_connection = self._link.connections
         self._drop_lost_history(failed)
+        self._lister.compare()
         with contextlib.suppress(Disconnected):  # `_poll` notices that too
             for session in list(self._by_session):
                 self._receive(session)

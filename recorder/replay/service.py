@@ -43,6 +43,7 @@ from seriatim.recorder.replay.checkpoint_source import CheckpointSource
 from seriatim.recorder.replay.context import RecorderContext
 from seriatim.recorder.replay.funds_source import FundsSource
 from seriatim.recorder.replay.orders_source import OrdersSource
+from seriatim.recorder.replay.owners_source import OwnersSource
 from seriatim.recorder.replay.response import Response
 from seriatim.recorder.replay.session import ReplaySession
 from seriatim.recorder.replay.session_source import SessionSource
@@ -62,6 +63,7 @@ from seriatim.schemas import (
     NamedSessions,
     NamedSessionsRequest,
     OrdersRequest,
+    OwnersRequest,
     Roles,
     decode,
 )
@@ -82,6 +84,7 @@ NO_SPACE = (
 Query = (
     EventsRequest
     | OrdersRequest
+    | OwnersRequest
     | InstrumentsRequest
     | NamedSessionsRequest
     | CheckpointRequest
@@ -215,8 +218,8 @@ class ReplayService(Closeable):
         if self._config.key or self._refuses_all:
             return
         if (session_count := self._replica.release().state().sessions) != self._session_count:
+            self._refuses_all = self._replica.release().has_users(self._session_count)
             self._session_count = session_count  # each new user has a new session
-            self._refuses_all = self._replica.has_users
             if self._refuses_all:
                 log.warning("followers are not served: the venue has users, and this recorder has no key (--key-file)")
                 for follower in self._followers.values():
@@ -294,6 +297,8 @@ class ReplayService(Closeable):
     def _response(self, request: Query, seq: int, trailer: bytes) -> Response:
         replica = self._replica
         barrier = ReadBarrier(self._config.journal, replica, self._may_be_stale, seq)
+        if isinstance(request, OwnersRequest):
+            return OwnersSource(replica, barrier, request, self._roles[request.user or ""])
         if isinstance(request, FundsRequest):
             return FundsSource(replica, barrier, request, self._roles)
         table = partial(TableSource, replica, barrier)

@@ -24,6 +24,7 @@ from seriatim.aeron import (
     DriverActiveError,
     DriverTimeoutError,
 )
+from seriatim.auth._credentials import secret_digest
 from seriatim.auth.users import accepted_keys
 from seriatim.config import DURABILITIES, NodeConfig
 from seriatim.metrics.counters import NODE, NODE_PARTS
@@ -128,11 +129,15 @@ class NodeResources:
         }
 
 
-def native_users(config: NodeConfig) -> dict[str, Any]:
-    """The part of the native configuration that a reload replaces."""
+def native_users(config: NodeConfig, salt: str | None = "") -> dict[str, Any]:
+    """The part of the native configuration that a reload replaces. Without a `salt`, the log gets no digests."""
     keys = accepted_keys(config.users, config.key, config.retiring_key)
     return {
         "users": [(native_name(name), bytes(key), int(roles)) for name, key, roles in keys],
+        "listed": {
+            native_name(user.name): bytes(16) if salt is None else secret_digest(salt, user.name, bytes(user.key))
+            for user in config.users
+        },
         "assigned": [
             (native_name(user.name), kind, first, last)
             for user in config.users

@@ -38,8 +38,9 @@ use messages::boolean::Boolean;
 use messages::durability::Durability;
 use messages::session_end::SessionEnd;
 use messages::{
-    ReadBuf, assign_to_user_codec, change_setting_codec, close_session_codec, drop_copy_codec, grant_sessions_codec,
-    list_user_codec, logoff_codec, open_epoch_codec, open_session_codec, publish_codec, set_numbers_codec, tick_codec,
+    ReadBuf, SBE_SCHEMA_VERSION, assign_to_user_codec, change_setting_codec, close_session_codec, drop_copy_codec,
+    grant_sessions_codec, list_user_codec, logoff_codec, open_epoch_codec, open_session_codec, publish_codec,
+    set_numbers_codec, tick_codec,
 };
 use std::collections::{BTreeMap, TryReserveError};
 
@@ -487,8 +488,11 @@ impl Replica {
                     Err(BlockError::Frame)
                 }
             }
-            (list_user_codec::SBE_TEMPLATE_ID, 17..) => {
-                let fields = list_user_codec::ListUserDecoder::default().wrap(buffer, offset, 0, 0);
+            (list_user_codec::SBE_TEMPLATE_ID, length @ 17..) => {
+                let fields = list_user_codec::ListUserDecoder::default().wrap(buffer, offset, 0, SBE_SCHEMA_VERSION);
+                if length >= list_user_codec::SBE_BLOCK_LENGTH.into() {
+                    self.engine.bind_user(fields.user(), fields.secret());
+                }
                 let is_valid = self.engine.set_listed(fields.user(), fields.listed() == Boolean::True);
                 if is_valid { Ok(Applied::Nothing) } else { Err(BlockError::Frame) }
             }

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any
 from seriatim._aliases import AliasImporter, former_submodule
 
 if TYPE_CHECKING:
-    from seriatim.client import AsyncClient, Client, Link, administer, administer_async
+    from seriatim.client import AsyncClient, Client, Link, administer, administer_async, administer_many
     from seriatim.client._messages import SequencedMessage
     from seriatim.config import ClientConfig, NodeConfig, RecorderConfig
     from seriatim.dataset.backtesting.run import backtest
@@ -47,6 +47,7 @@ __all__ = [
     "Service",
     "administer",
     "administer_async",
+    "administer_many",
     "backtest",
     "follow",
     "follow_async",
@@ -71,6 +72,7 @@ _MODULES = {
     "Service": "seriatim.services",
     "administer": "seriatim.client",
     "administer_async": "seriatim.client",
+    "administer_many": "seriatim.client",
     "backtest": "seriatim.dataset.backtesting.run",
     "follow": "seriatim.recorder.follow",
     "follow_async": "seriatim.recorder.follow",

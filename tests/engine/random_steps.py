@@ -104,6 +104,7 @@ class Listed:
 
     user: str
     listed: bool
+    secret: bytes = bytes(16)
 
 
 @dataclass(frozen=True)
@@ -189,8 +190,8 @@ def apply_ownership(engine: Any, step: Step) -> None:
             engine.assign(user, AssignedKind(kind), first, last)
         case Tenant(tenant, inherits):
             engine.set_tenant(step.session, tenant, inherits=inherits)
-        case Listed(user, listed):
-            engine.set_listed(user, listed=listed)
+        case Listed(user, listed, secret):
+            engine.set_listed(user, listed=listed, secret=secret)
         case Epoch():
             engine.follow_logic(LOGIC_VERSION)
         case Restore(last):

@@ -141,7 +141,9 @@ class ReferenceReplica:
             return []
         if template == ListUser.TEMPLATE_ID:
             entry = ListUser.wrap(body)
-            assert self.engine.set_listed(entry.user, listed=entry.listed is Boolean.TRUE)
+            assert self.engine.set_listed(
+                entry.user, listed=entry.listed is Boolean.TRUE, secret=bytes(entry.secret or 16)
+            )
             return []
         opened = OpenEpoch.wrap(body)
         # Before logic version 5 the engine did not keep the sessions' users, so they are passed to it again.

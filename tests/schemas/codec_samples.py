@@ -157,7 +157,7 @@ SAMPLES: list[Message] = [
     bus.QueryOutcome(number=50),
     bus.AssignToUser(first=100, last=199, user="desk", kind=bus.AssignedKind.SELF_TRADE_GROUP),
     bus.GrantSessions(end=32_769),
-    bus.ListUser(user="desk", listed=bus.Boolean.TRUE),
+    bus.ListUser(user="desk", listed=bus.Boolean.TRUE, secret=bytes([7] * 16)),
     bus.Publish(reply_to=4711, recipient=3, topic="Zürich", payload=b"\x00\xff"),
     bus.ChangeSetting(name="k" * 64, part=bytes([7] * 112), part_bytes=90, completes=bus.Boolean.TRUE),
     bus.Accepted(
@@ -362,6 +362,21 @@ SAMPLES: list[Message] = [
         forked=bytes([5] * 16),
         stranded_hosts=2,
         impaired=bus.Boolean.TRUE,
+    ),
+    bus.SetCustomerStatus(customer="desk", action=bus.CustomerAction.FREEZE),
+    bus.IssueKey(
+        customer="desk", key_hash=HASH, requests_per_second=5, orders_per_second=6, read_only=bus.Boolean.TRUE
+    ),
+    bus.RevokeKey(customer="desk", key_hash=HASH),
+    bus.ListClient(alias="bank", owner="desk", secret=bytes([7] * 16), gateway=9, listed=bus.Boolean.TRUE),
+    bus.OwnersRequest(
+        correlation_id=99,
+        proof=HASH,
+        user="bank",
+        subject=bus.OwnersSubject.FUNDS,
+        owner="desk",
+        generation=1,
+        revision=4,
     ),
     bus.DefineAsset(asset="BTC", decimals=8),
     bus.DefineFundedInstrument(

@@ -6,6 +6,7 @@ from seriatim.engine import RiskScope
 from seriatim.tools.admin import (
     calendar,
     credentials,
+    customer,
     fees,
     fix_session,
     funds,
@@ -52,6 +53,7 @@ command.add_command(fees.command)
 command.add_command(limits.command)
 command.add_command(kill_switch_group(RiskScope.SESSION, "a session"))
 command.add_command(kill_switch_group(RiskScope.ACCOUNT, "an account"))
+command.add_command(customer.command)
 command.add_command(user.command)
 command.add_command(credentials.operator_key)
 command.add_command(credentials.api_key)

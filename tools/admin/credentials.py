@@ -11,6 +11,7 @@ from seriatim.auth.keys import read_key, write_key
 from seriatim.auth.users import ROLES
 from seriatim.errors import ConfigError
 from seriatim.gateways.http.keys import Scope, hash_of
+from seriatim.tools.admin.added_owner import check_not_locked
 from seriatim.tools.admin.reload import RELOAD_GATEWAYS, change_options, deliver
 from seriatim.tools.admin.user import command as user
 from seriatim.tools.options.param_types import NonEmptyPath
@@ -41,7 +42,7 @@ def _subcommand(group: click.Group, example: str, *parameters: Any) -> Callable[
     return register
 
 
-def _secret(file: Path) -> str:
+def secret_in(file: Path) -> str:
     """Read the secret in `file`, or create it there, so that a repeated command sends the same secret."""
     if not file.exists():
         write_key(file)
@@ -76,7 +77,8 @@ def add_user(
 ) -> None:
     """Add a user."""
     table = _table(roles=list(role), accounts=_numbers(account), self_trade_groups=_numbers(group))
-    deliver(Change("add", "users", name, _secret(file), table), **options)
+    deliver(Change("add", "users", name, secret_in(file), table), **options)
+    check_not_locked(name, **options)
 
 
 @_subcommand(
@@ -100,7 +102,7 @@ def change_user(
 @_subcommand(user, "rotate desk desk-2.key --keep-old", name_argument, file_argument, keep_old_option)
 def rotate_user_key(*, name: str, file: Path, keep_old: bool, **options: Any) -> None:
     """Replace a user's key, and end logons that use the old one."""
-    deliver(Change("rotate", "users", name, _secret(file), keeps_old=keep_old), RELOAD_GATEWAYS, **options)
+    deliver(Change("rotate", "users", name, secret_in(file), keeps_old=keep_old), RELOAD_GATEWAYS, **options)
 
 
 @_subcommand(user, "revoke-old desk", name_argument)
@@ -118,7 +120,7 @@ def remove_user(*, name: str, **options: Any) -> None:
 @_subcommand(operator_key, "rotate venue-2.key --keep-old", file_argument, keep_old_option)
 def rotate_operator_key(*, file: Path, keep_old: bool, **options: Any) -> None:
     """Replace the key, and end logons that use the old one."""
-    deliver(Change("rotate", "key", secret=_secret(file), keeps_old=keep_old), RELOAD_GATEWAYS, **options)
+    deliver(Change("rotate", "key", secret=secret_in(file), keeps_old=keep_old), RELOAD_GATEWAYS, **options)
 
 
 @_subcommand(operator_key, "revoke-old")
@@ -143,13 +145,14 @@ def revoke_old_operator_key(**options: Any) -> None:
 )
 def add_api_key(*, name: str, file: Path, user: str, scope: tuple[str, ...], **options: Any) -> None:
     """Add an API key. Only its hash is stored."""
-    deliver(Change("add", "http", name, hash_of(_secret(file)), _table(user=user, scopes=list(scope))), **options)
+    deliver(Change("add", "http", name, hash_of(secret_in(file)), _table(user=user, scopes=list(scope))), **options)
+    check_not_locked(f"key:{name}", **options)
 
 
 @_subcommand(api_key, "rotate bot bot-2.key", name_argument, file_argument)
 def rotate_api_key(*, name: str, file: Path, **options: Any) -> None:
     """Replace an API key. The new one keeps its orders."""
-    deliver(Change("rotate", "http", name, hash_of(_secret(file))), **options)
+    deliver(Change("rotate", "http", name, hash_of(secret_in(file))), **options)
 
 
 @_subcommand(api_key, "remove bot", name_argument)
@@ -160,14 +163,15 @@ def remove_api_key(*, name: str, **options: Any) -> None:
 
 @_subcommand(fix_client, "add ACME acme.password --user desk", name_argument, file_argument, owner_option)
 def add_fix_client(*, name: str, file: Path, user: str, **options: Any) -> None:
-    """Add a client whose SenderCompID is NAME. A former NAME keeps its funds."""
-    deliver(Change("add", "fix", name, _secret(file), _table(user=user)), **options)
+    """Add a client whose SenderCompID is NAME."""
+    deliver(Change("add", "fix", name, secret_in(file), _table(user=user)), **options)
+    check_not_locked(f"fix:{name}", **options)
 
 
 @_subcommand(fix_client, "rotate ACME acme-2.password", name_argument, file_argument)
 def rotate_fix_password(*, name: str, file: Path, **options: Any) -> None:
     """Replace a client's password."""
-    deliver(Change("rotate", "fix", name, _secret(file)), **options)
+    deliver(Change("rotate", "fix", name, secret_in(file)), **options)
 
 
 @_subcommand(fix_client, "remove ACME", name_argument)

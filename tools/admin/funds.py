@@ -149,7 +149,8 @@ def show_command(owner: str | None) -> Action:
 
     def show(config: ClientConfig, as_json: bool) -> None:
         owners = WalletOwners(config)
-        report = funds_report(owners.funds, owners.name_of, None if owner is None else owners.resolve(owner))
+        funds = owners.funds if owner is None else owners.funds_of(owner)
+        report = funds_report(funds, owners.name_of, None if owner is None else owners.resolve(owner))
         if as_json:
             print(json.dumps(plain(report)))
             return

@@ -50,7 +50,7 @@ def read_instruments(path: Path) -> list[InstrumentRow]:
     for block in table.blocks():
         numbers.learn(block["tick_size"] + block["lot_size"])
         if table.header.columns["symbol"] == 0:
-            block.parse("symbol", _check_unmarked)
+            block.parse("symbol", check_unmarked)
         symbols = block.parse("symbol", _symbol)
         ticks, lots = (block.parse(field, partial(_size, numbers)) for field in ("tick_size", "lot_size"))
         ids = block.parse("id", partial(_id, numbers))
@@ -68,18 +68,25 @@ def unused_columns(path: Path) -> list[str]:
     return [header.names[index] for index in header.unread]
 
 
-def _check_unmarked(cell: str) -> None:
+def check_unmarked(cell: str) -> None:
+    """Raise ValueError if the first cell of a row may be a comment."""
     if cell.startswith("#") and not CONVERTED.fullmatch(cell):
-        raise ValueError("may be a symbol or a comment: begin a symbol's cell with ', or put a space after the #")
+        raise ValueError("may be a name or a comment: begin a name's cell with ', or put a space after the #")
 
 
-def _symbol(cell: str) -> str:
+def text_of(cell: str) -> str:
+    """Return the name in a cell. Raises ValueError if a spreadsheet may have changed or added it."""
     if marked := MARKED_TEXT.fullmatch(cell):
         cell = marked[1] or marked[2]
     elif cell.lower().rstrip("s:") in ("total", "subtotal") or cell == "Sum":
-        raise ValueError("looks like a row of totals: remove it, or begin the cell with ' if it is a symbol")
+        raise ValueError("looks like a row of totals: remove it, or begin the cell with ' if it is a name")
     elif CONVERTED.fullmatch(cell):
         raise ValueError("looks converted by a spreadsheet: format the column as text, or begin the cell with '")
+    return cell
+
+
+def _symbol(cell: str) -> str:
+    cell = text_of(cell)
     if not re.fullmatch(f"[!-~]{{1,{SYMBOL_LENGTH_MAX}}}", cell):
         raise ValueError(f"is not a symbol of 1 to {SYMBOL_LENGTH_MAX} ASCII characters without spaces")
     return cell

@@ -49,8 +49,9 @@ def send_transfer(command: TransferCommand, unchecked: bool, config: ClientConfi
     }
     sender = _Sender(replace(command, **resolved), as_json)
     if is_automatic := command.number == NEXT:
-        _check_arguments(command, owners.funds)
-        sender.command = replace(sender.command, number=_next_number(command.source, owners.funds))
+        funds = owners.funds_of(typed["owner"]) if typed else owners.funds
+        _check_arguments(command, funds)
+        sender.command = replace(sender.command, number=_next_number(command.source, funds))
     with operator_client(config) as client:
         sender.run(client, names.__getitem__, is_automatic=is_automatic)
 

@@ -2,9 +2,8 @@
 
 import click
 
-from seriatim.auth.users import check_user_name
-from seriatim.engine import SetUserStatus, UserAction
-from seriatim.errors import ConfigError
+from seriatim.engine import FieldOutOfRangeError, SetUserStatus, UserAction
+from seriatim.engine.values import owner_name
 from seriatim.tools.admin.execution import sends_command
 from seriatim.tools.admin.param_types import ID_MAX
 from seriatim.tools.options.param_types import Integer
@@ -18,7 +17,8 @@ HELP = {
     ),
     UserAction.ENABLE: (
         "Let a user log on and trade again.",
-        "This reverses `disable`, `kill` and removal from the list of users.",
+        "This reverses `disable`, `kill` and removal from the list of users. It also unlocks an owner whose name "
+        "was added again with a new secret, which then has its funds and orders.",
     ),
     UserAction.KILL: (
         "Cancel a user's orders and reject new ones.",
@@ -27,7 +27,7 @@ HELP = {
     ),
     UserAction.RELEASE: ("Lift a user's kill switch.", "A disabled user stays disabled."),
 }
-EXAMPLES = """For a gateway client with no user NAME, pass one of its sessions with --of-session.
+EXAMPLES = """NAME is a user or customer, key:NAME for an API key, or fix:COMPID for a FIX client.
 
 \b
 Examples:
@@ -58,8 +58,8 @@ def status_command(action: UserAction) -> click.Command:
         if bool(target) == (of_session is not None):
             raise click.UsageError("give either a user's NAME or --of-session.")
         try:
-            check_user_name(target)
-        except ConfigError as error:
+            owner_name("NAME", target)
+        except FieldOutOfRangeError as error:
             raise click.BadParameter(str(error), param_hint="NAME") from None
         return SetUserStatus(action, target, of_session or 0)
 

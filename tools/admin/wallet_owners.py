@@ -14,19 +14,20 @@ from seriatim._reload.gateway_clients import TIMEOUT_S, GatewayClient, gateway_c
 from seriatim._transport.control import local_processes
 from seriatim.auth.users import check_user_name
 from seriatim.client._funds import query_funds
+from seriatim.client._owners import OwnerFunds, query_owner
 from seriatim.cluster.access import ClusterAccess, cluster_file_of, open_cluster
 from seriatim.cluster.peer_service.protocol import PeerError
 from seriatim.config import IPC, ClientConfig
-from seriatim.engine import Funds, tenant_owner
+from seriatim.engine import FieldOutOfRangeError, Funds, tenant_owner
 from seriatim.engine.funds import EXTERNAL_OWNER, FEES_OWNER, TENANT_PREFIX
-from seriatim.errors import ConfigError, SeriatimError
+from seriatim.errors import ConfigError, FollowRefused, SeriatimError
 from seriatim.tools.options.shared import option
 
 OWN = {"venue:operator": "", "venue:fees": FEES_OWNER}
 OWN_NAMES = {owner: name for name, owner in OWN.items()} | {EXTERNAL_OWNER: "venue:external"}
 OWNER_HELP = (
-    "An owner is a user's name, key:NAME for an API key, fix:COMPID for a FIX client, venue:operator or venue:fees. "
-    "A key or client that has a user stands for that user."
+    "An owner is a customer or user, key:NAME for an API key, fix:COMPID for a FIX client, venue:operator or "
+    "venue:fees. A key or client that has a user stands for that user."
 )
 
 unchecked_option = option("--unchecked", is_flag=True, help="Accept an owner that the venue does not know yet.")
@@ -43,6 +44,7 @@ class WalletOwners:
 
     def __init__(self, config: ClientConfig, funds: Funds | None = None) -> None:
         self._config = config
+        self._found: dict[str, OwnerFunds | None] = {}
         if funds is not None:
             self.funds = funds
 
@@ -51,10 +53,25 @@ class WalletOwners:
         """The venue's funds. Raises NoAnswer or FollowRefused."""
         return query_funds(self._config, all_owners=True)
 
+    def funds_of(self, name: str) -> Funds:
+        """The funds of at least this owner, with the assets and sources. Raises like `funds`."""
+        return found.funds if (found := self._look_up(name)) and found.is_known else self.funds
+
+    def _look_up(self, name: str) -> OwnerFunds | None:
+        """Ask the log, at a cost that does not depend on the other owners. An older recorder cannot respond."""
+        if name and name not in self._found:
+            self._found[name] = None
+            with suppress(FollowRefused, FieldOutOfRangeError):
+                self._found[name] = query_owner(self._config, name, asks_node=True)
+        return self._found.get(name)
+
     def resolve(self, name: str, *, unchecked: bool = False) -> str:
         """The engine's name of an owner. Raises ConfigError if it is unknown or ambiguous."""
         if name in OWN:
             return OWN[name]
+        found = None if unchecked else self._look_up(name)  # a retry needs no recorder
+        if found and found.is_known and (found.owner != name or ":" not in name):
+            return found.owner
         if name.startswith(("key:", "fix:")):
             clients = self._clients(name)
             owner, is_listed = _only(name, map(_owner_of, clients)), any(client.is_listed for client in clients)

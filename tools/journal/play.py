@@ -60,7 +60,7 @@ def play_command(
     **connection: str,
 ) -> None:
     """Send the orders of the journal in directory JOURNAL to a running venue, so that a strategy can trade against
-    them.
+    them. On a cluster's host, the default is that cluster, with the operator's key.
 
     Instruments are matched by symbol, and defined if the venue lacks them. One session sends all orders, and first
     cancels those that an earlier run has left. With --since, the book of that moment is set up first. At the end the

@@ -273,9 +273,8 @@ impl Agent {
             if let Some(connections) = self.member.connections() {
                 connections.credential_rules = rules;
             }
-            let names = list.users.names();
             if let Some(revoked) = self.member.connections().map(|connections| connections.replace_users(list.users)) {
-                self.member.replace_users(names, list.assigned, revoked.predicate());
+                self.member.replace_users(list.listed, list.assigned, revoked.predicate());
                 self.member.set_session_options(list.listed_users_only, session_expiry_ns);
                 self.member.consensus.set_settings_digest(digest);
                 self.member.set_enforced_revision(revision);

@@ -18,7 +18,7 @@ use sequencer::node::responses::ResponseStreams;
 use sequencer::node::{Journal, Node, NodeObserver};
 use sequencer::replica::{Applied, LogPosition, Replica};
 use sequencer::sequencer::{CheckedCommand, Sequencer, SequencerConfig};
-use sequencer::session::users::{Assignment, UserName};
+use sequencer::session::users::{Assignment, ListedUsers, UserName};
 
 /// Election timeouts between two transfers. No block is accepted during a transfer, so without this pause repeated
 /// failed transfers would stop all progress.
@@ -49,7 +49,7 @@ impl<A: ResponseStreams> Member<A> {
         let config = SequencerConfig { durability: Durability::Quorum, logic_version, ..epoch.sequencer };
         let mut sequencer = Sequencer::in_term(config, replica, self.consensus.clock.at(now.steady_ns), term);
         epoch.assigned.iter().for_each(|assigned| sequencer.assign(assigned));
-        sequencer.list_users(epoch.users.iter().copied(), epoch.listed_users_only);
+        sequencer.list_users(&epoch.users, epoch.listed_users_only);
         let node = redirector.promote(sequencer);
         let session_expiry_ns = config.session_expiry_ns;
         self.role = Role::Leader(Box::new(Leader { node, term, released, session_expiry_ns, pending_action: None }));
@@ -59,7 +59,7 @@ impl<A: ResponseStreams> Member<A> {
     /// [`Sequencer::replace_users`].
     pub fn replace_users(
         &mut self,
-        users: Vec<UserName>,
+        users: ListedUsers,
         assigned: Vec<Assignment>,
         is_revoked: impl Fn(ConnectionId, &UserName, &UserName) -> bool,
     ) {

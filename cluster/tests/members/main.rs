@@ -104,7 +104,7 @@ fn new_member(id: MemberId) -> Member<NoClients> {
     };
     let (durability, tick_interval_ns, logic_version) = (Durability::Quorum, BLOCK_INTERVAL_NS, LOGIC_VERSION);
     let sequencer = SequencerConfig { durability, tick_interval_ns, session_expiry_ns: 0, logic_version };
-    let epoch = EpochConfig { sequencer, assigned: Vec::new(), users: Vec::new(), listed_users_only: false };
+    let epoch = EpochConfig { sequencer, assigned: Vec::new(), users: Default::default(), listed_users_only: false };
     let (_, mut file) = Ring::create(WAL_BYTES, 7, HardState::default(), 0);
     file.resize(WAL_BYTES, 0);
     let stored = StoredLog {

@@ -15,6 +15,7 @@ from seriatim.engine.state.snapshot import (
     MAGIC,
     VENUE_LAYOUT,
     calendars,
+    customers,
     instruments,
     read_venue,
     risks,
@@ -55,6 +56,10 @@ def save(state: EngineState, outcome_hash: int) -> bytes:
     remaining_fields = state.now_ns, outcome_hash, state.last_order_id, state.last_trade_id
     skipped = b"".join(pack("QQ", ids[0], ids[-1]) for ids in state.skipped_trade_ids)
     sections = _section(b"VENU", pack(VENUE_LAYOUT, state.logic_version, state.orders_max, *remaining_fields) + skipped)
+    if state.customers:
+        sections += _section(b"CUST", customers.write_customers(state))
+    if state.credentials:
+        sections += _section(b"CRED", customers.write_credentials(state.credentials))
     for name, (write, _) in sections_of(state).items():
         sections += _section(name, write(state))
     if state.calendars or state.calendar_draft:
@@ -78,6 +83,10 @@ def load(snapshot: bytes) -> tuple[EngineState, int]:
     reader.check(length == len(snapshot), "the snapshot is truncated or has trailing bytes", at=16)
     state, outcome_hash = read_venue(reader.section(b"VENU"))
     reader.check(version == format_of(state.logic_version), "the format version does not match the logic version", at=8)
+    if state.logic_version >= 9 and reader.is_at(b"CUST"):
+        customers.read_customers(reader.section(b"CUST"), state)
+    if state.logic_version >= 9 and reader.is_at(b"CRED"):
+        state.credentials = customers.parse_credentials(reader.section(b"CRED"))
     for name, (_, read) in sections_of(state).items():
         section = reader.section(name)
         read(section, state)

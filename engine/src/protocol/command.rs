@@ -3,6 +3,7 @@
 pub use crate::protocol::addressing::*;
 pub use crate::protocol::administration::*;
 pub use crate::protocol::calendars::*;
+pub use crate::protocol::customers::*;
 pub use crate::protocol::funds::*;
 pub use crate::protocol::optional::Optional;
 use messages::{
@@ -72,6 +73,8 @@ pub enum Command {
     SetKillSwitch(SetKillSwitch),
     /// Disables, enables, kills or releases a user.
     SetUserStatus(SetUserStatus),
+    /// Changes a customer or its keys, or lists a gateway's client.
+    Customer(CustomerCommand),
     /// Defines an asset or a funded instrument, sets fees, or transfers funds.
     Funds(FundsCommand),
 }
@@ -120,6 +123,7 @@ impl Command {
             Self::SetHalt(_) => set_halt_codec::SBE_TEMPLATE_ID,
             Self::SchedulePhase(_) => schedule_phase_codec::SBE_TEMPLATE_ID,
             Self::ClearSchedule(_) => clear_schedule_codec::SBE_TEMPLATE_ID,
+            Self::Customer(command) => command.template(),
             Self::Calendar(command) => command.template(),
             Self::Funds(command) => command.template(),
             Self::BustTrade(_) => bust_trade_codec::SBE_TEMPLATE_ID,
@@ -141,6 +145,7 @@ impl Command {
                 Self::SetUserStatus(_)
                     | Self::AmendInstrument(_)
                     | Self::DelistInstrument(_)
+                    | Self::Customer(_)
                     | Self::Calendar(_)
                     | Self::Funds(_)
                     | Self::ReportTrade(_)

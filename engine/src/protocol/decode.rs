@@ -1,7 +1,7 @@
 //! Decodes commands. Lengths are checked here, because the generated decoders trust them; values are validated later.
 
-use crate::logic::{FUNDS, HALTS, ORDER_ADDRESSING, REPORTED_TRADES, VENUE_CONTROLS};
-use crate::protocol::command::{CalendarCommand, CancelOrder, Command, FundsCommand};
+use crate::logic::{CUSTOMERS, FUNDS, HALTS, ORDER_ADDRESSING, REPORTED_TRADES, VENUE_CONTROLS};
+use crate::protocol::command::{CalendarCommand, CancelOrder, Command, CustomerCommand, FundsCommand};
 use crate::protocol::command_fields::Fields;
 use crate::protocol::event::{RejectReason, Rejected};
 use crate::protocol::message::current;
@@ -103,6 +103,10 @@ pub fn decode(body: &[u8], logic_version: u32) -> Result<Command, Rejection> {
                 None => reject(template, RejectReason::Malformed),
             }
         }
+        _ if CustomerCommand::block_length(template).is_some() => match CustomerCommand::decode(template, &fields) {
+            Some(command) => Ok(Command::Customer(command)),
+            None => reject(template, RejectReason::Malformed),
+        },
         _ => Ok(decode_extended(template, &fields)),
     }
 }
@@ -161,6 +165,9 @@ fn block_min(template: u16, logic_version: u32) -> Option<u16> {
         set_user_status_codec::SBE_TEMPLATE_ID => set_user_status_codec::SBE_BLOCK_LENGTH,
         amend_instrument_codec::SBE_TEMPLATE_ID => amend_instrument_codec::SBE_BLOCK_LENGTH,
         delist_instrument_codec::SBE_TEMPLATE_ID => delist_instrument_codec::SBE_BLOCK_LENGTH,
+        _ if logic_version >= CUSTOMERS && CustomerCommand::block_length(template).is_some() => {
+            return CustomerCommand::block_length(template);
+        }
         report_trade_codec::SBE_TEMPLATE_ID if logic_version >= REPORTED_TRADES => report_trade_codec::SBE_BLOCK_LENGTH,
         report_execution_codec::SBE_TEMPLATE_ID if logic_version >= REPORTED_TRADES => {
             report_execution_codec::SBE_BLOCK_LENGTH

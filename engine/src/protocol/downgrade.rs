@@ -49,7 +49,7 @@ fn known_reason(template: u16, code: u8, version: u16) -> u8 {
     };
     match template {
         rejected_codec::SBE_TEMPLATE_ID | outcome_codec::SBE_TEMPLATE_ID if code > last_reject as u8 => {
-            older_reject_reason(code.into()) as u8
+            older_reject_reason(code.into(), last_reject) as u8
         }
         cancelled_codec::SBE_TEMPLATE_ID | reduced_codec::SBE_TEMPLATE_ID if code > last_cancel as u8 => {
             older_cancel_reason(code.into(), last_cancel) as u8
@@ -59,9 +59,11 @@ fn known_reason(template: u16, code: u8, version: u16) -> u8 {
 }
 
 #[cold]
-fn older_reject_reason(reason: RejectReason) -> RejectReason {
+fn older_reject_reason(reason: RejectReason, last_known: RejectReason) -> RejectReason {
     use RejectReason::*;
     match reason {
+        // A treasury program must see that its transfer has consumed its number.
+        CustomerFrozen if last_known as u8 >= InsufficientFunds as u8 => InsufficientFunds,
         InsufficientFunds | SupplyExceeded | OwnerInDeficit => ValueAboveMaximum,
         UnknownAsset | InvalidAsset | InexactSizes | InvalidAmendment => InvalidInstrument,
         InstrumentHasOrders | DuplicateSymbol => InstrumentExists,

@@ -91,6 +91,7 @@ impl Engine {
             && (!is_continuous
                 || self.instrument_rules.may_have_rules(book)
                 || self.risk.is_active()
+                || self.customers.has_restricted()
                 || self.statuses.restricted_count() != 0)
     }
 

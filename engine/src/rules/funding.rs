@@ -6,6 +6,7 @@ use crate::limits::{ASSET_DECIMALS_MAX, ASSETS_MAX, FEE_RATE_MAX, OWNER_RATES_MA
 use crate::protocol::command::{Asset, FeeRates, FundedInstrument, FundsCommand, SetFees};
 use crate::protocol::event::{Event, RejectReason};
 use crate::venue::funds::{AssetEntry, is_trading_owner};
+use crate::venue::users::UserName;
 
 impl Engine {
     #[cold]
@@ -65,8 +66,15 @@ impl Engine {
         Ok(())
     }
 
+    /// Resolves the owner of a `SetFees`. Rates that were set for a name that leads to nobody can still be removed.
+    fn rated_owner(&self, name: UserName, set: &SetFees) -> Result<UserName, RejectReason> {
+        let is_removal = set.maker.is_none() && self.funds.rates.contains(&(name, set.instrument));
+        if is_removal { Ok(name) } else { self.existing_owner(name) }
+    }
+
     fn set_fees(&mut self, set: &SetFees) -> CommandResult {
         let book = set.instrument.map(|instrument| self.listed_book(instrument)).transpose()?;
+        let set = &SetFees { owner: set.owner.map(|name| self.rated_owner(name, set)).transpose()?, ..*set };
         if set.owner.is_some_and(|owner| !is_trading_owner(&owner)) {
             return Err(RejectReason::InvalidOwner);
         }

@@ -16,7 +16,9 @@ impl Engine {
         if self.logic_version < TENANTS || !is_tenant_name(&name) {
             return false;
         }
-        let (user, existing) = (self.users.of(session), self.users.find(&name));
+        // A tenant that was disabled before its first logon has no user yet.
+        let existing = self.users.find(&name).filter(|&tenant| self.users.parent(tenant).is_some());
+        let user = self.users.of(session);
         // If the session already has a tenant, `user` is that tenant.
         if self.users.parent(user).is_some() {
             return existing == Some(user);

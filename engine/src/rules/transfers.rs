@@ -21,8 +21,11 @@ impl Engine {
             None if number == 1 && check::is_valid_symbol(&transfer.source) && funds.sources.len() < SOURCES_MAX => {}
             None => return Err(RejectReason::InvalidSource),
         }
+        let transfer = &mut transfer.clone();
+        let (resolved, funds) = (self.resolve_transfer(&mut transfer.action), &mut self.funds);
         let (wallet, amount) = funds.wallet_and_amount(transfer);
         let result = match transfer.action {
+            _ if resolved.is_err() => resolved,
             TransferAction::Deposit { wallet, amount } => funds.deposit(&wallet, amount),
             TransferAction::Withdraw { wallet, amount } => funds.withdraw((transfer.source, number), wallet, amount),
             TransferAction::Settle { withdrawal, paid } => funds.settle_withdrawal((transfer.source, withdrawal), paid),

@@ -3,17 +3,22 @@
 use super::CommandResult;
 use crate::engine::Engine;
 use crate::limits::RESTRICTED_USERS_MAX;
-use crate::logic::USER_STATUS;
+use crate::logic::{CUSTOMERS, USER_STATUS};
 use crate::protocol::command::{Command, SetUserStatus, UserAction};
 use crate::protocol::event::{CancelReason, Event, RejectReason};
+use crate::venue::customers::CustomerStatus;
 use crate::venue::statuses::UserStatus;
 use crate::venue::users::{OPERATOR_NUMBER, UserName, is_user_name};
 use messages::set_user_status_codec;
 
 impl Engine {
-    /// Returns the status of a user or tenant, excluding any status that a tenant inherits from its user.
+    /// Returns the status of a user or tenant, excluding any status that a tenant inherits from its user. A locked
+    /// owner and a closed customer count as disabled.
     pub fn user_status(&self, name: &UserName) -> UserStatus {
-        self.users.find(name).map(|user| self.statuses.of(user)).unwrap_or_default()
+        let user = self.users.find(name);
+        let status = user.map(|user| self.statuses.of(user)).unwrap_or_default();
+        let is_closed = user.and_then(|user| self.customers.status(user)) == Some(CustomerStatus::Closed);
+        UserStatus { disabled: status.disabled || is_closed || self.is_locked(name), ..status }
     }
 
     /// Returns the users that the log records as listed, sorted by name.
@@ -42,6 +47,9 @@ impl Engine {
         let before = self.statuses.of(user);
         let removed = !listed && (before.listed || before.removed);
         self.statuses.set(user, UserStatus { listed, removed, ..before });
+        if !listed {
+            self.unbind(&name);
+        }
         true
     }
 
@@ -67,7 +75,10 @@ impl Engine {
             return Err(RejectReason::TooManyLimits);
         }
         self.statuses.set(user, after);
-        let sessions = self.users.sessions().iter().filter(|&&(_, owner)| self.users.includes(user, owner)).count();
+        if set.action == UserAction::Enable {
+            self.confirm_binding(&self.users.name(user).clone());
+        }
+        let sessions = self.users.sessions_of(user).count();
         self.administered(session, set_user_status_codec::SBE_TEMPLATE_ID, sessions as u32, events);
         if set.action == UserAction::Kill {
             self.begin_cancel_user(user);
@@ -75,11 +86,14 @@ impl Engine {
         Ok(())
     }
 
-    /// Returns the named user, or the tenant of the named session, but never the operator. A session without a tenant
+    /// Returns the named owner, or the tenant of the named session, but never the operator. A session without a tenant
     /// is rejected: it may still belong to a gateway's user, and disabling that user would disable all its tenants.
     fn addressed_user(&mut self, set: &SetUserStatus) -> Result<u32, RejectReason> {
+        let name = if set.session == 0 { self.resolve_owner(set.user)? } else { set.user };
+        let is_tenant = self.credentials.bindings.contains_key(&name)
+            || self.users.find(&name).is_some_and(|user| self.users.parent(user).is_some());
         let user = match set.session {
-            0 if is_user_name(&set.user) => self.users.intern(set.user),
+            0 if is_user_name(&name) || is_tenant && self.logic_version >= CUSTOMERS => self.users.intern(name),
             session if set.user == UserName::default() && self.users.parent(self.users.of(session)).is_some() => {
                 self.users.of(session)
             }
@@ -89,13 +103,9 @@ impl Engine {
     }
 
     /// Starts cancelling the orders of a user and its tenants, by ascending session.
-    fn begin_cancel_user(&mut self, user: u32) {
-        let mut from = Some(0);
-        while let Some((session, _)) = from.and_then(|from| self.books.owners.first_from(from)) {
-            if self.users.includes(user, self.users.of(session)) {
-                self.begin_cancel_session(session, CancelReason::KillSwitch);
-            }
-            from = session.checked_add(1);
+    pub(super) fn begin_cancel_user(&mut self, user: u32) {
+        for session in Vec::from_iter(self.users.sessions_of(user).filter(|&session| self.has_orders(session))) {
+            self.begin_cancel_session(session, CancelReason::KillSwitch);
         }
     }
 
@@ -104,7 +114,12 @@ impl Engine {
         if self.is_disabled(user) {
             return Err(RejectReason::UserDisabled);
         }
-        if self.statuses_of(user).any(|status| status.killed) { Err(RejectReason::Killed) } else { Ok(()) }
+        match self.customers.status(self.users.parent(user).unwrap_or(user)) {
+            Some(CustomerStatus::Closed) => Err(RejectReason::UserDisabled),
+            Some(CustomerStatus::Frozen) => Err(RejectReason::CustomerFrozen),
+            _ if self.statuses_of(user).any(|status| status.killed) => Err(RejectReason::Killed),
+            _ => Ok(()),
+        }
     }
 
     /// Returns true for an administrative command that was still in flight when its sender was disabled.

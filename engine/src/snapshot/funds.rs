@@ -28,10 +28,15 @@ impl Engine {
     /// Appends the payload of the snapshot's `FUND` section. With an owner, it has no sources, and no rates, wallets or
     /// withdrawals of other owners.
     pub fn write_funds(&self, owner: Option<&UserName>, out: &mut Vec<u8>) {
-        Writer::append(out, |out| self.save_funds(owner.copied(), out));
+        Writer::append(out, |out| self.save_funds(owner.copied(), owner.is_none(), out));
     }
 
-    pub(super) fn save_funds(&self, owner: Option<UserName>, out: &mut Writer) {
+    /// Like [`Engine::write_funds`] for one owner, but with the sources.
+    pub fn write_treasury_funds(&self, owner: UserName, out: &mut Vec<u8>) {
+        Writer::append(out, |out| self.save_funds(Some(owner), true, out));
+    }
+
+    pub(super) fn save_funds(&self, owner: Option<UserName>, has_sources: bool, out: &mut Writer) {
         let funds = &self.funds;
         out.list(self.assets(), |out, asset| {
             out.bytes(&asset.name);
@@ -56,7 +61,7 @@ impl Engine {
             out.i128(funds.wallets[wallet].total);
             out.i128(funds.wallets[wallet].held);
         });
-        out.list(funds.sources.iter().filter(|_| owner.is_none()), |out, (name, source)| {
+        out.list(funds.sources.iter().filter(|_| has_sources), |out, (name, source)| {
             out.bytes(name);
             out.u64(source.last_number);
             out.flag(!self.trades.skipped.is_empty());

@@ -43,7 +43,8 @@ impl Engine {
         let mut previous = OPERATOR;
         while !reader.is_empty() {
             let name = next_name(reader, &mut previous)?;
-            reader.check(is_user_name(&name) || self.users.find(&name).is_some(), "status of an unknown tenant")?;
+            let is_known = self.users.find(&name).is_some() || self.credentials.bindings.contains_key(&name);
+            reader.check(is_user_name(&name) || is_known, "status of an unknown tenant")?;
             let (listed, removed, disabled, killed) = (reader.flag()?, reader.flag()?, reader.flag()?, reader.flag()?);
             let status = UserStatus { listed, removed, disabled, killed };
             reader.check(status != UserStatus::default(), "empty user status")?;

@@ -42,6 +42,11 @@ impl Statuses {
         self.by_user.resize(self.by_user.len().max(user as usize + 1), UserStatus::default());
         let before = std::mem::replace(&mut self.by_user[user as usize], status);
         self.restricted = self.restricted + usize::from(status.is_restricted()) - usize::from(before.is_restricted());
+        self.bump_revision();
+    }
+
+    /// Makes the sequencer check all logons again.
+    pub fn bump_revision(&mut self) {
         self.revision += 1;
     }
 

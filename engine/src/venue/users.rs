@@ -4,7 +4,7 @@
 
 use crate::collections::registry::Registry;
 use messages::assigned_kind::AssignedKind;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// A user or tenant name: ASCII, padded with zeros.
 pub type UserName = [u8; 16];
@@ -36,6 +36,8 @@ pub(crate) struct Users {
     sessions: Registry,
     /// Pairs of session and user.
     owners: Vec<(u32, u32)>,
+    /// Pairs of user and session. A tenant's sessions are also listed under its user, unless that is the operator.
+    by_user: BTreeSet<(u32, u32)>,
     accounts: AssignedRanges,
     groups: AssignedRanges,
     /// By user: the number of sessions with risk entries, including its tenants'. Unused for the operator.
@@ -52,6 +54,7 @@ impl Default for Users {
             names: vec![OPERATOR],
             sessions: Registry::default(),
             owners: Vec::new(),
+            by_user: BTreeSet::new(),
             accounts: AssignedRanges::default(),
             groups: AssignedRanges::default(),
             risk_entry_counts: Vec::new(),
@@ -114,6 +117,7 @@ impl Users {
         if is_new {
             self.sessions.add(session.into());
             self.owners.push((session, user));
+            self.by_user.insert((user, session));
         }
         is_new
     }
@@ -124,6 +128,7 @@ impl Users {
             Some(index) => self.owners[index as usize].1 = tenant,
             None => _ = self.open(session, tenant),
         }
+        self.by_user.insert((tenant, session));
         if has_limits {
             self.increment_risk_entries(tenant);
         }
@@ -137,6 +142,10 @@ impl Users {
     pub fn set_parent(&mut self, tenant: u32, user: u32) {
         self.parents.resize(self.parents.len().max(tenant as usize + 1), None);
         self.parents[tenant as usize] = Some(user);
+        if user != OPERATOR_NUMBER {
+            let sessions = Vec::from_iter(self.sessions_of(tenant).map(|session| (user, session)));
+            self.by_user.extend(sessions);
+        }
     }
 
     pub fn has_tenants(&self) -> bool {
@@ -157,6 +166,11 @@ impl Users {
     /// Returns all sessions not owned by the operator, with their users, unordered.
     pub fn sessions(&self) -> &[(u32, u32)] {
         &self.owners
+    }
+
+    /// Returns the sessions of a user and its tenants in ascending order; none for the operator.
+    pub fn sessions_of(&self, user: u32) -> impl Iterator<Item = u32> {
+        self.by_user.range((user, 0)..=(user, u32::MAX)).map(|&(_, session)| session)
     }
 
     /// Counts a new risk entry of a session against its owner and that owner's parent.

@@ -34,7 +34,7 @@ def write_statuses(state: EngineState) -> bytes:
 
 def read_statuses(reader: SectionReader, state: EngineState) -> None:
     """Read the statuses."""
-    owners = {*state.users.values(), *(assigned.user for assigned in state.assigned)}
+    owners = {*state.users.values(), *state.credentials.bindings, *(assigned.user for assigned in state.assigned)}
     while reader.has_remaining:
         user = read_name(reader)
         reader.check(is_user_name(user) or user in owners, "the status of an unknown tenant")

@@ -19,6 +19,7 @@ pub fn body(command: &Command) -> Vec<u8> {
         | Command::ReportTrade(_)
         | Command::ReportExecution(_)
         | Command::MassCancel(_) => engine::encode_order_command(command, &mut buffer),
+        Command::Customer(command) => return command.encode(),
         Command::Funds(command) => return command.encode(),
         Command::SetLimits(limits) => set_limits(limits, &mut buffer),
         Command::DefineInstrument(terms) => define_instrument(terms, &mut buffer),

@@ -69,7 +69,12 @@ impl MarketGateway {
             let tls = tls.as_ref().map(ServerTls::new).transpose()?;
             let acceptor = Acceptor::new(listeners, tls.clone(), MARKET_DATA_IDS)?;
             let public = public.map(|(total, per_address)| PublicLimits { total, per_address });
-            let policy = ClientPolicy { keys: key_hashes.into_iter().collect(), per_second, public };
+            let policy = ClientPolicy {
+                keys: key_hashes.into_iter().collect(),
+                customer_keys: Default::default(),
+                per_second,
+                public,
+            };
             let (shared, waker) = (Arc::<AgentShared>::default(), acceptor.waker()?);
             let agent = Shared::new(Exclusive::new(WebSocketAgent::new(acceptor, policy, Arc::clone(&shared))));
             Ok(Self { agent, shared, tls, waker })
@@ -85,6 +90,15 @@ impl MarketGateway {
     fn replace_keys(&self, py: Python<'_>, key_hashes: Vec<[u8; 32]>) {
         py.detach(|| self.shared.keys.send(key_hashes.into_iter().collect(), Duration::ZERO));
         self.wake();
+    }
+
+    fn change_customer_keys(&self, py: Python<'_>, changes: Vec<([u8; 32], bool)>) {
+        py.detach(|| self.shared.customer_keys.append(changes));
+        self.wake();
+    }
+
+    fn take_new_client(&self) -> bool {
+        self.shared.has_new_client.swap(false, Ordering::Relaxed)
     }
 
     fn replace_tls(&self, py: Python<'_>, pems: Pems) -> PyResult<()> {

@@ -183,6 +183,10 @@ impl Dispatcher {
         }
     }
 
+    fn revoke_grant(&mut self, api_key: [u8; 32]) {
+        self.sessions.grants.remove(&api_key);
+    }
+
     fn revoke_grants(&mut self) {
         self.sessions.grants.clear();
     }

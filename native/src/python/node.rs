@@ -137,7 +137,7 @@ fn build(config: &NodeConfig, term: u64, mut replica: Replica) -> Result<Node, E
     let clock = Clock::start(replica.position().time_ns);
     let mut sequencer = Sequencer::in_term(sequencer_config, replica, clock.now_ns(), term);
     assigned.iter().for_each(|assigned| sequencer.assign(assigned));
-    sequencer.list_users(users, config.listed_users_only);
+    sequencer.list_users(&users, config.listed_users_only);
     let node = sequencer::node::Node::new(sequencer, Egress::new(connections, durability));
     let agent = Agent::new(node, ingress, counters, idle, clock);
     Ok(Node { handoff, agent: Mutex::new(agent) })

@@ -68,6 +68,7 @@ pub struct NodeConfig {
     /// The certificate for encrypted clients.
     certificate: Option<Py<ServerCertificate>>,
     requires_tls: bool,
+    listed: users::ListedUsers,
     /// True if gateways cannot log on for unlisted names.
     #[pyo3(from_py_with = flag)]
     pub listed_users_only: bool,
@@ -80,7 +81,7 @@ type AssignedRange = (UserName, u8, u32, u32);
 pub struct NodeParts {
     pub sequencer: SequencerConfig,
     pub assigned: Vec<Assignment>,
-    pub users: Vec<UserName>,
+    pub users: users::ListedUsers,
     pub connections: Connections,
     pub ingress: Ingress,
     pub counters: Counters,
@@ -106,7 +107,7 @@ impl NodeConfig {
         Ok(NodeParts {
             sequencer: SequencerConfig { durability, tick_interval_ns, session_expiry_ns, logic_version },
             assigned,
-            users: users.names(),
+            users: self.listed.clone(),
             connections: Connections::new(
                 self.client as _,
                 // SAFETY: Python keeps the client open while the node lives.
@@ -132,7 +133,12 @@ impl NodeConfig {
     /// Checks and returns the settings that a reload replaces.
     pub fn user_list(&self) -> Result<UserList, Error> {
         let assigned = check_assigned(&self.assigned, LOGIC_VERSION)?;
-        Ok(UserList { users: self.known_users(), assigned, listed_users_only: self.listed_users_only })
+        Ok(UserList {
+            users: self.known_users(),
+            listed: self.listed.clone(),
+            assigned,
+            listed_users_only: self.listed_users_only,
+        })
     }
 
     fn known_users(&self) -> Users {

@@ -79,9 +79,11 @@ pub fn closed() -> Error {
     Error::new(Code::Closed, "this replica is closed, or belongs to a node; create a new one")
 }
 
-/// Returns true if a session belongs to a user other than the operator.
-pub fn has_users(replica: &Replica) -> bool {
-    replica.sessions().iter().any(|(_, session)| session.owner != OPERATOR)
+/// Returns true if a session after the first `checked` ones belongs to a user other than the operator or a customer.
+pub fn has_users(replica: &Replica, checked: u32) -> bool {
+    let newest = replica.sessions().total_count().saturating_sub(checked);
+    let mut owners = replica.sessions().iter().rev().take(newest as usize).map(|(_, session)| &session.owner);
+    owners.any(|owner| *owner != OPERATOR && replica.engine().customer_status(owner).is_none())
 }
 
 pub fn last_event(replica: &Replica, session: u32) -> u64 {
@@ -131,8 +133,8 @@ impl ReplicaHandle {
         self.read(py, |replica| State::of(replica, replica.log_position()))
     }
 
-    fn has_users(&self, py: Python<'_>) -> PyResult<bool> {
-        self.read(py, has_users)
+    fn has_users(&self, py: Python<'_>, checked_sessions: u32) -> PyResult<bool> {
+        self.read(py, |replica| has_users(replica, checked_sessions))
     }
 
     fn may_log_on(
@@ -152,6 +154,39 @@ impl ReplicaHandle {
         let mut body = Vec::new();
         self.read(py, |replica| replica.engine().write_funds(owner.as_ref(), &mut body))?;
         Ok(body)
+    }
+
+    fn write_customers(
+        &self,
+        py: Python<'_>,
+        name: Option<UserName>,
+        generation: u32,
+        revision: u64,
+    ) -> PyResult<(u32, bool, Vec<u8>)> {
+        self.read(py, |replica| {
+            let (engine, mut body) = (replica.engine(), Vec::new());
+            let changed = engine.customers_changed_after(revision).filter(|_| generation == replica.generation());
+            let names = name.as_ref().map(|name| [name].into()).or_else(|| changed.map(Iterator::collect));
+            let is_whole = names.is_none();
+            engine.write_customers(names, &mut body);
+            (replica.generation(), is_whole, body)
+        })
+    }
+
+    fn write_credentials(&self, py: Python<'_>) -> PyResult<Vec<u8>> {
+        let mut body = Vec::new();
+        self.read(py, |replica| replica.engine().write_credentials(&mut body))?;
+        Ok(body)
+    }
+
+    fn write_owner(&self, py: Python<'_>, name: UserName) -> PyResult<(UserName, bool, u8, Vec<u8>)> {
+        self.read(py, |replica| {
+            let (engine, mut body) = (replica.engine(), Vec::new());
+            let owner = engine.resolve_owner(name).unwrap_or(name);
+            let is_known = engine.resolve_owner(name).is_ok() && engine.is_known_owner(&owner);
+            engine.write_treasury_funds(owner, &mut body);
+            (owner, is_known, engine.binding_status(&owner).map_or(0, |status| status as u8), body)
+        })
     }
 
     fn owner_of(&self, py: Python<'_>, session: u32) -> PyResult<Option<UserName>> {

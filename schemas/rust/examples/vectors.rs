@@ -254,7 +254,7 @@ fn sessions() -> Vec<Vector> {
         }),
         vector!(grant_sessions_codec::GrantSessions, GrantSessionsEncoder, GrantSessionsDecoder, { end: 32_769 }),
         vector!(list_user_codec::ListUser, ListUserEncoder, ListUserDecoder, {
-            user: b"desk\0\0\0\0\0\0\0\0\0\0\0\0", listed: Boolean::True,
+            secret: &[7; 16], user: b"desk\0\0\0\0\0\0\0\0\0\0\0\0", listed: Boolean::True,
         }),
         publish::PUBLISH,
         vector!(change_setting_codec::ChangeSetting, ChangeSettingEncoder, ChangeSettingDecoder, {

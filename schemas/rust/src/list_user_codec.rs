@@ -7,7 +7,7 @@ pub use crate::SBE_SCHEMA_ID;
 pub use crate::SBE_SCHEMA_VERSION;
 pub use crate::SBE_SEMANTIC_VERSION;
 
-pub const SBE_BLOCK_LENGTH: u16 = 17;
+pub const SBE_BLOCK_LENGTH: u16 = 33;
 pub const SBE_TEMPLATE_ID: u16 = 38;
 
 pub mod encoder {
@@ -137,6 +137,71 @@ pub mod encoder {
             self.get_buf_mut().put_u8_at(offset, value as u8);
             self
         }
+
+        #[inline]
+        pub fn secret_at(&mut self, index: usize, value: u8) -> &mut Self {
+            let offset = self.offset + 17;
+            let buf = self.get_buf_mut();
+            buf.put_u8_at(offset + index, value);
+            self
+        }
+
+        /// primitive array field 'secret'
+        /// - min value: 0
+        /// - max value: 254
+        /// - null value: 0xff_u8
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 17
+        /// - encodedLength: 16
+        /// - version: 8
+        #[inline]
+        pub fn secret(&mut self, value: &[u8]) -> &mut Self {
+            debug_assert_eq!(16, value.len());
+            let offset = self.offset + 17;
+            let buf = self.get_buf_mut();
+            buf.put_slice_at(offset, value);
+            self
+        }
+
+        /// primitive array field 'secret' from an Iterator
+        /// - min value: 0
+        /// - max value: 254
+        /// - null value: 0xff_u8
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 17
+        /// - encodedLength: 16
+        /// - version: 8
+        #[inline]
+        pub fn secret_from_iter(&mut self, iter: impl Iterator<Item = u8>) -> &mut Self {
+            let offset = self.offset + 17;
+            let buf = self.get_buf_mut();
+            for (i, v) in iter.enumerate() {
+                buf.put_u8_at(offset + i, v);
+            }
+            self
+        }
+
+        /// primitive array field 'secret' with zero padding
+        /// - min value: 0
+        /// - max value: 254
+        /// - null value: 0xff_u8
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 17
+        /// - encodedLength: 16
+        /// - version: 8
+        #[inline]
+        pub fn secret_zero_padded(&mut self, value: &[u8]) -> &mut Self {
+            let iter = value
+                .iter()
+                .copied()
+                .chain(std::iter::repeat(0_u8))
+                .take(16);
+            self.secret_from_iter(iter);
+            self
+        }
     }
 } // end encoder
 
@@ -226,6 +291,16 @@ pub mod decoder {
         #[inline]
         pub fn listed(&self) -> boolean::Boolean {
             self.get_buf().get_u8_at(self.offset + 16).into()
+        }
+
+        #[inline]
+        pub fn secret(&self) -> [u8; 16] {
+            if self.acting_version() < 8 {
+                return [0xff_u8; 16];
+            }
+
+            let buf = self.get_buf();
+            ReadBuf::get_bytes_at(buf.data, self.offset + 17)
         }
     }
 } // end decoder

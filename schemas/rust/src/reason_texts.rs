@@ -68,7 +68,7 @@ pub fn reject_text(reason: RejectReason) -> &'static str {
         RejectReason::InexactSizes => "a lot must be whole base units, and tick size times lot size whole quote units of at most five significant digits, each within the maximum supply",
         RejectReason::InvalidFees => "fees need a funded instrument or an owner, rates within a cap of at most 10%, and a taker rate of at least 0; at most 65,536 owners' rates can be set",
         RejectReason::InstrumentHasOrders => "an instrument with live orders cannot be funded or change its fee cap; cancel its orders first",
-        RejectReason::InvalidOwner => "the owner's name or account is not valid, or the transfer names the same wallet twice",
+        RejectReason::InvalidOwner => "the owner is unknown, ambiguous, removed, locked or closed, its name or account is not valid, or the transfer names the same wallet twice",
         RejectReason::InvalidAmount => "the amount must be positive, within the asset's maximum supply, and have no more decimals than the asset",
         RejectReason::SupplyExceeded => "the deposit or bust would take a balance beyond the asset's maximum supply",
         RejectReason::OwnerInDeficit => "a bust has left a wallet of this owner in deficit; cancel its orders or deposit funds first",
@@ -79,6 +79,14 @@ pub fn reject_text(reason: RejectReason) -> &'static str {
         RejectReason::TransferTooOld => "the source used this number too long ago to repeat its result; look it up in the journal",
         RejectReason::UnknownWithdrawal => "the source has no pending withdrawal with this number; it was settled or never accepted",
         RejectReason::TooManyWithdrawals => "the venue has reached its limit of pending withdrawals; settle some first",
+        RejectReason::UnknownCustomer => "no customer has this name; check it, or open the customer first",
+        RejectReason::CustomerClosed => "the customer is closed for good; open one with another name",
+        RejectReason::NameInUse => "the name belongs to a user who is no customer; choose another",
+        RejectReason::CustomerFrozen => "the customer is frozen; an operator can unfreeze it",
+        RejectReason::CustomerNotEmpty => "the customer has funds, a deficit or live orders; cancel and pay out first",
+        RejectReason::InvalidKey => "the key was revoked, or issued with another customer or other settings, or a rate exceeds 999,999; create a new key",
+        RejectReason::UnknownKey => "the customer has no such key; check the name and the hash",
+        RejectReason::TooManyCustomers => "the customer has 256 keys, or the venue has reached its limit of customers, keys or clients",
         RejectReason::NullVal => "",
     }
 }

@@ -75,6 +75,14 @@ pub enum RejectReason {
     TransferTooOld = 0x4d_u8,
     UnknownWithdrawal = 0x4e_u8,
     TooManyWithdrawals = 0x4f_u8,
+    UnknownCustomer = 0x50_u8,
+    CustomerClosed = 0x51_u8,
+    NameInUse = 0x52_u8,
+    CustomerFrozen = 0x53_u8,
+    CustomerNotEmpty = 0x54_u8,
+    InvalidKey = 0x55_u8,
+    UnknownKey = 0x56_u8,
+    TooManyCustomers = 0x57_u8,
     #[default]
     NullVal = 0xff_u8,
 }
@@ -156,6 +164,14 @@ impl From<u8> for RejectReason {
             0x4d_u8 => Self::TransferTooOld,
             0x4e_u8 => Self::UnknownWithdrawal,
             0x4f_u8 => Self::TooManyWithdrawals,
+            0x50_u8 => Self::UnknownCustomer,
+            0x51_u8 => Self::CustomerClosed,
+            0x52_u8 => Self::NameInUse,
+            0x53_u8 => Self::CustomerFrozen,
+            0x54_u8 => Self::CustomerNotEmpty,
+            0x55_u8 => Self::InvalidKey,
+            0x56_u8 => Self::UnknownKey,
+            0x57_u8 => Self::TooManyCustomers,
             _ => Self::NullVal,
         }
     }
@@ -238,6 +254,14 @@ impl From<RejectReason> for u8 {
             RejectReason::TransferTooOld => 0x4d_u8,
             RejectReason::UnknownWithdrawal => 0x4e_u8,
             RejectReason::TooManyWithdrawals => 0x4f_u8,
+            RejectReason::UnknownCustomer => 0x50_u8,
+            RejectReason::CustomerClosed => 0x51_u8,
+            RejectReason::NameInUse => 0x52_u8,
+            RejectReason::CustomerFrozen => 0x53_u8,
+            RejectReason::CustomerNotEmpty => 0x54_u8,
+            RejectReason::InvalidKey => 0x55_u8,
+            RejectReason::UnknownKey => 0x56_u8,
+            RejectReason::TooManyCustomers => 0x57_u8,
             RejectReason::NullVal => 0xff_u8,
         }
     }
@@ -322,6 +346,14 @@ impl core::str::FromStr for RejectReason {
             "TransferTooOld" => Ok(Self::TransferTooOld),
             "UnknownWithdrawal" => Ok(Self::UnknownWithdrawal),
             "TooManyWithdrawals" => Ok(Self::TooManyWithdrawals),
+            "UnknownCustomer" => Ok(Self::UnknownCustomer),
+            "CustomerClosed" => Ok(Self::CustomerClosed),
+            "NameInUse" => Ok(Self::NameInUse),
+            "CustomerFrozen" => Ok(Self::CustomerFrozen),
+            "CustomerNotEmpty" => Ok(Self::CustomerNotEmpty),
+            "InvalidKey" => Ok(Self::InvalidKey),
+            "UnknownKey" => Ok(Self::UnknownKey),
+            "TooManyCustomers" => Ok(Self::TooManyCustomers),
             _ => Ok(Self::NullVal),
         }
     }
@@ -404,6 +436,14 @@ impl core::fmt::Display for RejectReason {
             Self::TransferTooOld => write!(f, "TransferTooOld"),
             Self::UnknownWithdrawal => write!(f, "UnknownWithdrawal"),
             Self::TooManyWithdrawals => write!(f, "TooManyWithdrawals"),
+            Self::UnknownCustomer => write!(f, "UnknownCustomer"),
+            Self::CustomerClosed => write!(f, "CustomerClosed"),
+            Self::NameInUse => write!(f, "NameInUse"),
+            Self::CustomerFrozen => write!(f, "CustomerFrozen"),
+            Self::CustomerNotEmpty => write!(f, "CustomerNotEmpty"),
+            Self::InvalidKey => write!(f, "InvalidKey"),
+            Self::UnknownKey => write!(f, "UnknownKey"),
+            Self::TooManyCustomers => write!(f, "TooManyCustomers"),
             Self::NullVal => write!(f, "NullVal"),
         }
     }

@@ -15,6 +15,13 @@ impl<T> Default for Mailbox<T> {
     }
 }
 
+impl<T> Mailbox<Vec<T>> {
+    /// Adds items to those that are pending.
+    pub fn append(&self, items: Vec<T>) {
+        self.value.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert_default().extend(items);
+    }
+}
+
 impl<T> Mailbox<T> {
     /// Stores a value, and waits up to `timeout` until it is applied. After a timeout it is still applied later.
     pub fn send(&self, value: T, timeout: Duration) {

@@ -105,8 +105,10 @@ impl<T> ById<T> {
     }
 
     /// Iterates over ids and items, ascending.
-    pub fn iter(&self) -> impl Iterator<Item = (u32, &T)> {
-        let slots = self.pages.iter().flat_map(|(page, items)| (first_id_of(page)..).zip(items));
+    pub fn iter(&self) -> impl DoubleEndedIterator<Item = (u32, &T)> {
+        let slots = self.pages.iter().flat_map(|(page, items)| {
+            items.iter().enumerate().map(move |(index, item)| (first_id_of(page) + index as u32, item))
+        });
         slots.filter_map(|(id, item)| Some((id, item.as_ref()?)))
     }
 

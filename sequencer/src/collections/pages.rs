@@ -43,8 +43,11 @@ impl<P: Default> Pages<P> {
     }
 
     /// Iterates over numbers and pages, ascending.
-    pub fn iter(&self) -> impl Iterator<Item = (usize, &P)> {
-        self.earlier.iter().map(|(number, page)| (*number, page)).chain((self.first..).zip(&self.newest))
+    pub fn iter(&self) -> impl DoubleEndedIterator<Item = (usize, &P)> {
+        self.earlier
+            .iter()
+            .map(|(number, page)| (*number, page))
+            .chain((self.first..self.first + self.newest.len()).zip(&self.newest))
     }
 
     /// Iterates over numbers and mutable pages, ascending.

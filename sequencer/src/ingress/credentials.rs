@@ -1,5 +1,6 @@
 //! The API keys and FIX clients for which a gateway logs on, and the rules by which a cluster refuses them.
 
+use engine::Engine;
 use hmac::{Hmac, KeyInit, Mac};
 use sha2::Sha256;
 use std::collections::BTreeSet;
@@ -15,6 +16,14 @@ pub const CHECK_SESSION: u32 = u32::MAX - 2;
 
 /// A digest of a credential's name, followed by its fingerprint: a digest of its secret.
 pub type Credential = [u8; CREDENTIAL_BYTES];
+
+/// The name in the credential of every customer's key. Its fingerprint is the start of the key's hash.
+const CUSTOMER_KEY: &[u8; NAME_BYTES] = b"customer key";
+
+/// Returns true if any of the credentials is a customer's key that the log does not have as valid.
+pub fn has_revoked_key(credentials: &[Credential], engine: &Engine) -> bool {
+    credentials.iter().filter_map(|each| each.strip_prefix(CUSTOMER_KEY)).any(|hash| !engine.has_valid_key(hash))
+}
 
 /// The credentials that a cluster has revoked.
 #[derive(Default)]

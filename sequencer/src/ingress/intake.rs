@@ -323,6 +323,20 @@ impl Intake {
         logons
     }
 
+    /// Returns connection, session and epoch of each logon whose user and credentials match, among the named sessions
+    /// of the users from `first` to `last`.
+    pub fn named_logons(
+        &self,
+        first: UserName,
+        last: UserName,
+        matches: impl Fn(&UserName, &[Credential]) -> bool,
+    ) -> impl Iterator<Item = (ConnectionId, u32, u32)> {
+        self.names.range((first, [0; _])..=(last, [u8::MAX; _])).filter_map(move |((user, _), &session)| {
+            let logon = self.overlays.get(session).filter(|overlay| overlay.connection != 0)?;
+            matches(user, &logon.credentials).then_some((logon.connection, session, logon.epoch))
+        })
+    }
+
     /// Expires a session. Returns false if it is attached, has logged on after `epoch`, or has already expired.
     pub fn expire(&mut self, session: u32, epoch: u32) -> bool {
         let (holder, name) = match self.overlays.get_mut(session) {

@@ -9,7 +9,7 @@ use crate::egress::PendingLogon;
 use crate::egress::recent::ResendFrom;
 use crate::egress::refusal::Refusal;
 use crate::ingress::claim_fields::ClaimFields;
-use crate::ingress::credentials::{CHECK_SESSION, Credential};
+use crate::ingress::credentials::{CHECK_SESSION, Credential, has_revoked_key};
 use crate::ingress::intake::{Attached, Claim, ConnectionId, INHERITED, Verdict};
 use crate::limits::INGRESS_MESSAGE_BYTES_MAX;
 use crate::log::frame::{FrameError, MESSAGE_HEADER_BYTES, MessageHeader, aligned};
@@ -271,7 +271,12 @@ impl<A: ResponseStreams> Node<A> {
     /// Returns the credentials that an authenticated logon names, unless one of them is revoked.
     fn credentials(&self, connection: ConnectionId, trailer: &[u8]) -> Result<Vec<Credential>, RefusalReason> {
         let sealed = ClaimFields::credentials_in(trailer).ok_or(RefusalReason::BadFrame)?;
-        if sealed.list.is_empty() { Ok(Vec::new()) } else { self.egress.connections.admit(connection, &sealed) }
+        if sealed.list.is_empty() {
+            return Ok(Vec::new());
+        }
+        let credentials = self.egress.connections.admit(connection, &sealed)?;
+        let is_revoked = has_revoked_key(&credentials, self.sequencer.replica().engine());
+        if is_revoked { Err(RefusalReason::CredentialRevoked) } else { Ok(credentials) }
     }
 
     /// Responds to a logon to [`CHECK_SESSION`] without waiting for a commit, because a gateway may repeat it for days.

@@ -1,16 +1,18 @@
 //! Access control: writes the user list to the log, refuses disabled users, and ends logons that have lost access.
 
 use super::Sequencer;
-use crate::ingress::credentials::{Credential, CredentialRules};
+use crate::ingress::credentials::{Credential, CredentialRules, has_revoked_key};
 use crate::ingress::intake::{Claim, ConnectionId};
 use crate::replica::settings::{SettingChanges, SettingPart};
 use crate::sequencer::node_commands::{self, NODE_COMMAND_BYTES_MAX};
-use crate::session::users::{Assignment, OPERATOR, UserName};
-use engine::logic::{REASSIGNMENT, SETTINGS, USER_STATUS};
+use crate::session::users::{Assignment, ListedUsers, OPERATOR, UserName};
+use engine::command::SecretDigest;
+use engine::logic::{CUSTOMERS, REASSIGNMENT, SETTINGS, USER_STATUS};
+use engine::{CustomerStatus, Engine};
 use messages::assigned_kind::AssignedKind;
 use messages::refusal_reason::RefusalReason;
 use messages::session_end::SessionEnd;
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 
 /// Sentinel: an assignment to the operator clears all assignments.
 const CLEAR_ASSIGNMENTS: Assignment =
@@ -18,7 +20,7 @@ const CLEAR_ASSIGNMENTS: Assignment =
 
 /// A node command needed to apply a new user list, or to change the settings.
 enum Change {
-    List { user: UserName, is_listed: bool },
+    List { user: UserName, secret: Option<SecretDigest> },
     Assign(Assignment),
     Close { session: u32, epoch: u32 },
     Setting(SettingPart),
@@ -27,35 +29,52 @@ enum Change {
 /// The node's user list, and the progress of logging off disabled users.
 #[derive(Default)]
 pub(super) struct Access {
-    listed: BTreeSet<UserName>,
+    listed: ListedUsers,
     listed_only: bool,
     assigned: Vec<Assignment>,
     /// Changes that wait for capacity. They are stamped before the ingress is read, so no command comes between them.
     pending: VecDeque<Change>,
     /// The engine's status revision at which no disabled user was logged on.
     enforced_revision: u64,
+    /// The engine's customer revision at which no closed customer and no revoked key was logged on.
+    enforced_customers: u64,
     /// The revision of the settings on which this epoch's last change was based.
     changed_revision: Option<u64>,
 }
 
 impl Access {
-    fn admits(&self, user: &UserName) -> bool {
-        !self.listed_only || *user == OPERATOR || self.listed.contains(user)
+    fn admits(&self, user: &UserName, engine: &Engine) -> bool {
+        !self.listed_only
+            || *user == OPERATOR
+            || self.listed.contains_key(user)
+            || engine.customer_status(user).is_some()
     }
 }
 
 impl Sequencer {
     /// Sets the node's user list, and stamps its differences from the list in the log. With `listed_only` a gateway
     /// cannot log on for other names. Call it once, before any logon, after checking capacity.
-    pub fn list_users(&mut self, users: impl IntoIterator<Item = UserName>, listed_only: bool) {
-        let listed: BTreeSet<_> = users.into_iter().filter(|name| *name != OPERATOR).collect();
-        if self.config.logic_version >= USER_STATUS {
-            let logged_users: BTreeSet<_> = self.replica.engine().listed_users().copied().collect();
-            for name in listed.symmetric_difference(&logged_users) {
-                self.stamp_node_command(|body| node_commands::list_user(name, listed.contains(name), body));
-            }
+    pub fn list_users(&mut self, users: &ListedUsers, listed_only: bool) {
+        let (engine, listed) = (self.replica.engine(), self.loggable(users));
+        let is_restore = self.generation != self.replica.generation();
+        let logged_secret = |name| listed.get(name).filter(|&&secret| !is_restore && engine.is_bound(name, secret));
+        let logged = engine.listed_users().map(|name| (*name, logged_secret(name).copied().unwrap_or_default()));
+        for (user, secret) in self.list_changes(&logged.collect(), &listed) {
+            self.stamp_node_command(|body| node_commands::list_user(&user, secret, body));
         }
         (self.access.listed, self.access.listed_only) = (listed, listed_only);
+    }
+
+    /// Returns the users without the operator, and without their secrets if the logic version binds none.
+    fn loggable(&self, users: &ListedUsers) -> ListedUsers {
+        let secret_of = |secret| if self.config.logic_version >= CUSTOMERS { secret } else { SecretDigest::default() };
+        users.iter().filter(|(name, _)| **name != OPERATOR).map(|(name, secret)| (*name, secret_of(*secret))).collect()
+    }
+
+    /// Returns the new secret of each user that differs between two lists, by name; `None` for a removed user.
+    fn list_changes(&self, old: &ListedUsers, new: &ListedUsers) -> BTreeMap<UserName, Option<SecretDigest>> {
+        let names = old.keys().chain(new.keys()).filter(|_| self.config.logic_version >= USER_STATUS);
+        names.filter(|name| old.get(*name) != new.get(*name)).map(|name| (*name, new.get(name).copied())).collect()
     }
 
     /// Assigns accounts or self-trade groups to a user for this epoch. Call it before any logon, after checking
@@ -70,22 +89,19 @@ impl Sequencer {
     /// change.
     pub fn replace_users(
         &mut self,
-        users: &[UserName],
+        users: &ListedUsers,
         assigned: &[Assignment],
         is_revoked: impl Fn(ConnectionId, &UserName, &UserName) -> bool,
     ) {
-        let access = &mut self.access;
+        let listed = self.loggable(users);
+        let (changes, access) = (self.list_changes(&self.access.listed, &listed), &mut self.access);
         let revoked =
             self.intake.logons_of(|connection, [authenticated, user, _]| is_revoked(connection, authenticated, user));
         for (connection, session, epoch) in revoked {
             self.intake.leave(connection, session, epoch);
             access.pending.push_back(Change::Close { session, epoch });
         }
-        let listed: BTreeSet<_> = users.iter().copied().filter(|name| *name != OPERATOR).collect();
-        if self.config.logic_version >= USER_STATUS {
-            let changed = listed.symmetric_difference(&access.listed);
-            access.pending.extend(changed.map(|user| Change::List { user: *user, is_listed: listed.contains(user) }));
-        }
+        access.pending.extend(changes.into_iter().map(|(user, secret)| Change::List { user, secret }));
         access.listed = listed;
         if self.config.logic_version >= REASSIGNMENT && access.assigned != assigned {
             access.assigned = assigned.to_vec();
@@ -98,7 +114,7 @@ impl Sequencer {
     /// [`Sequencer::replace_users`], so that a newly listed user stays logged on.
     pub fn set_listed_users_only(&mut self, listed_only: bool) {
         self.access.listed_only = listed_only;
-        self.end_logons(self.intake.logons_of(|_, [_, user, _]| !self.access.admits(user)));
+        self.end_logons(self.intake.logons_of(|_, [_, user, _]| !self.access.admits(user, self.replica.engine())));
     }
 
     /// Ends each logon that has a revoked credential. None of its commands is stamped afterwards.
@@ -150,8 +166,8 @@ impl Sequencer {
     #[cold]
     fn stamp_next_change(&mut self) {
         match self.access.pending.pop_front() {
-            Some(Change::List { user, is_listed }) => {
-                self.stamp_node_command(|body| node_commands::list_user(&user, is_listed, body));
+            Some(Change::List { user, secret }) => {
+                self.stamp_node_command(|body| node_commands::list_user(&user, secret, body));
             }
             Some(Change::Assign(range)) => self.stamp_node_command(|body| node_commands::assign_to_user(&range, body)),
             Some(Change::Close { session, epoch }) => self.stamp_close(session, epoch, SessionEnd::UserDisabled),
@@ -163,7 +179,7 @@ impl Sequencer {
     pub(crate) fn check_access(&self, claim: &Claim) -> Result<(), RefusalReason> {
         if claim.principals().iter().any(|name| self.is_disabled(name)) {
             Err(RefusalReason::UserDisabled)
-        } else if !self.access.admits(&claim.user.name) {
+        } else if !self.access.admits(&claim.user.name, self.replica.engine()) {
             Err(RefusalReason::UserNotListed)
         } else {
             Ok(())
@@ -174,13 +190,15 @@ impl Sequencer {
     /// start the list's changes are stamped but not yet executed.
     fn is_disabled(&self, name: &UserName) -> bool {
         let status = self.replica.engine().user_status(name);
-        status.disabled || (status.listed || status.removed) && !self.access.listed.contains(name)
+        status.disabled || (status.listed || status.removed) && !self.access.listed.contains_key(name)
     }
 
-    /// Returns true if a user's status has changed, and the next duty cycle may have logons to end.
+    /// Returns true if a user or a customer has changed, and the next duty cycle may have logons to end.
     #[inline]
     pub fn has_status_to_enforce(&self) -> bool {
-        self.access.enforced_revision != self.replica.engine().status_revision()
+        let engine = self.replica.engine();
+        self.access.enforced_revision != engine.status_revision()
+            || self.access.enforced_customers != engine.customer_revision()
     }
 
     /// Ends the logons of disabled users, including logons stamped before the disabling command was executed.
@@ -188,8 +206,28 @@ impl Sequencer {
     pub(super) fn enforce_access(&mut self) {
         self.stamp_access_changes();
         if self.has_status_to_enforce() && !self.draining {
-            self.log_off_disabled();
+            self.log_off_customers();
+            if self.access.enforced_revision != self.replica.engine().status_revision() {
+                self.log_off_disabled();
+            }
         }
+    }
+
+    /// Ends the gateways' logons of closed customers and of revoked keys. It visits only the changed customers.
+    #[cold]
+    fn log_off_customers(&mut self) {
+        let engine = self.replica.engine();
+        let has_lost_access = |user: &UserName, credentials: &[Credential]| {
+            engine.customer_status(user) == Some(CustomerStatus::Closed) || has_revoked_key(credentials, engine)
+        };
+        let mut logons: Vec<_> = match engine.customers_changed_after(self.access.enforced_customers) {
+            Some(names) => names.flat_map(|&name| self.intake.named_logons(name, name, has_lost_access)).collect(),
+            None => self.intake.named_logons(OPERATOR, [u8::MAX; 16], has_lost_access).collect(),
+        };
+        self.access.enforced_customers = engine.customer_revision();
+        logons.sort_unstable();
+        logons.dedup();
+        self.end_logons(logons);
     }
 
     #[cold]

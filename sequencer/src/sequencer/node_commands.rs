@@ -6,6 +6,7 @@ use crate::log::frame::{COMMAND_HEADER_BYTES, SEQUENCED_HEADER_BYTES, aligned};
 use crate::sequencer::config::SequencerConfig;
 use crate::session::names::NO_NAME;
 use crate::session::users::{Assignment, UserName};
+use engine::command::SecretDigest;
 use engine::message;
 use messages::boolean::Boolean;
 use messages::session_end::SessionEnd;
@@ -33,9 +34,10 @@ pub(crate) fn assign_to_user(assigned: &Assignment, body: &mut [u8]) -> usize {
     })
 }
 
-pub(crate) fn list_user(user: &UserName, listed: bool, body: &mut [u8]) -> usize {
-    let listed = if listed { Boolean::True } else { Boolean::False };
-    message!(list_user_codec::ListUserEncoder, body, |list| list.user(user).listed(listed))
+/// Lists a user with this secret, or removes it.
+pub(crate) fn list_user(user: &UserName, secret: Option<SecretDigest>, body: &mut [u8]) -> usize {
+    let (listed, secret) = secret.map_or((Boolean::False, SecretDigest::default()), |secret| (Boolean::True, secret));
+    message!(list_user_codec::ListUserEncoder, body, |list| list.user(user).listed(listed).secret(&secret))
 }
 
 pub(crate) fn open_session(attached: &Attached, claim: &Claim, body: &mut [u8]) -> usize {

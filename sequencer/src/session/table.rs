@@ -201,7 +201,7 @@ impl Sessions {
     }
 
     /// Iterates over ids and sessions, ascending.
-    pub fn iter(&self) -> impl Iterator<Item = (u32, &Session)> {
+    pub fn iter(&self) -> impl DoubleEndedIterator<Item = (u32, &Session)> {
         self.by_id.iter()
     }
 

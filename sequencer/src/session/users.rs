@@ -1,16 +1,18 @@
 //! Users and their roles. A logon writes both to the log, so a replay allows and refuses the same commands.
 
 use crate::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader};
-use engine::command::CalendarCommand;
-use engine::logic::{CALENDARS, FUNDS, HALTS, LIFE_CYCLES, ORDER_ADDRESSING, REPORTED_TRADES, USER_STATUS};
+use engine::command::{CalendarCommand, SecretDigest};
+use engine::logic::{CALENDARS, CUSTOMERS, FUNDS, HALTS, LIFE_CYCLES, ORDER_ADDRESSING, REPORTED_TRADES, USER_STATUS};
 use messages::assigned_kind::AssignedKind;
 use messages::roles::Roles;
 use messages::{
     ReadBuf, amend_instrument_codec, cancel_order_extended_codec, define_asset_codec, define_instrument_codec,
-    delist_instrument_codec, deposit_codec, drop_copy_codec, new_order_codec, open_session_codec,
-    replace_order_extended_codec, report_execution_codec, report_trade_codec, set_fees_codec, set_halt_codec,
-    set_kill_switch_codec, set_user_status_codec, transfer_codec,
+    delist_instrument_codec, deposit_codec, drop_copy_codec, list_client_codec, new_order_codec, open_session_codec,
+    replace_order_extended_codec, report_execution_codec, report_trade_codec, revoke_key_codec,
+    set_customer_status_codec, set_fees_codec, set_halt_codec, set_kill_switch_codec, set_user_status_codec,
+    transfer_codec,
 };
+use std::collections::BTreeMap;
 
 /// The operator holds the venue's own key, and may do anything with any session.
 pub use engine::{OPERATOR, UserName};
@@ -67,6 +69,9 @@ impl User {
     }
 }
 
+/// The users of a node, each with the digest of its key.
+pub type ListedUsers = BTreeMap<UserName, SecretDigest>;
+
 /// An inclusive range of accounts or self-trade groups assigned to a user.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Assignment {
@@ -87,8 +92,9 @@ impl Default for User {
 }
 
 /// Returns true if these roles allow a command of this template. Order entry and session settings need the trade role,
-/// venue administration the administer role, and transfers the treasury role. Logoffs and queries need none, and the
-/// engine rejects templates unknown to this logic version. [`crate::replica::drop_copy`] checks drop copies itself.
+/// venue administration the administer role, and transfers and customers the treasury role. Logoffs and queries need
+/// none, and the engine rejects templates unknown to this logic version. [`crate::replica::drop_copy`] checks drop
+/// copies itself.
 #[inline(always)]
 pub fn is_allowed(roles: Roles, template: u16, logic_version: u32) -> bool {
     match template {
@@ -109,6 +115,12 @@ pub fn is_allowed(roles: Roles, template: u16, logic_version: u32) -> bool {
         {
             roles.get_administer()
         }
+        set_customer_status_codec::SBE_TEMPLATE_ID..=revoke_key_codec::SBE_TEMPLATE_ID
+            if logic_version >= CUSTOMERS =>
+        {
+            roles.get_treasury()
+        }
+        list_client_codec::SBE_TEMPLATE_ID if logic_version >= CUSTOMERS => roles.get_gateway(),
         set_halt_codec::SBE_TEMPLATE_ID if logic_version >= HALTS => roles.get_administer(),
         set_user_status_codec::SBE_TEMPLATE_ID if logic_version >= USER_STATUS => roles.get_administer(),
         define_asset_codec::SBE_TEMPLATE_ID..=set_fees_codec::SBE_TEMPLATE_ID if logic_version >= FUNDS => {

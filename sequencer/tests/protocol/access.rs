@@ -55,7 +55,7 @@ fn set_status(node: &mut TestSequencer, letter: u8, action: UserAction) {
 fn restart_with(mut node: TestSequencer, letters: &[u8]) -> TestSequencer {
     node.settle();
     let mut node = node.restarted(Fsync);
-    node.sequencer.list_users(letters.iter().map(|letter| name(*letter)), false);
+    node.sequencer.list_users(&letters.iter().map(|letter| (name(*letter), [0; 16])).collect(), false);
     node
 }
 
@@ -118,7 +118,7 @@ fn a_user_removed_from_the_list_is_disabled_at_once_until_listed_again_or_enable
 fn a_node_that_accepts_listed_users_only_refuses_other_names_under_any_logic_version() {
     for logic_version in [USER_STATUS - 1, USER_STATUS] {
         let mut node = TestSequencer::with_logic_version(logic_version, Fsync, Replica::default(), Vec::new());
-        node.sequencer.list_users([name(b'a'), name(b'g')], true);
+        node.sequencer.list_users(&b"ag".map(|letter| (name(letter), [0; 16])).into(), true);
         assert_eq!(try_log_on(&mut node, claim(b'c', b'g')), Err(RefusalReason::UserNotListed));
         let tenant = Claim { tenant: Some(crate::names::name("a key")), ..claim(b'g', b'g') };
         assert_eq!(
@@ -159,7 +159,8 @@ fn a_reload_without_capacity_is_stamped_once_the_journal_catches_up() {
         assert_eq!(node.send(&crate::harness::acknowledging(kept, number, number - 1, body)), Verdict::Stamp);
     }
     let stamped = node.sequencer.positions().stamped;
-    node.sequencer.replace_users(&[name(b'a'), name(b'b'), name(b'c')], &[], |_, user, _| *user == name(b'a'));
+    node.sequencer
+        .replace_users(&b"abc".map(|letter| (name(letter), [0; 16])).into(), &[], |_, user, _| *user == name(b'a'));
     assert_eq!(node.sequencer.positions().stamped, stamped);
     node.advance_and_settle();
     node.advance_and_settle();

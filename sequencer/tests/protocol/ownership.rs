@@ -106,7 +106,8 @@ fn a_reload_moves_and_frees_accounts_within_the_epoch() {
     node.sequencer.assign(&account(DESK, 7));
     let (desk, other, operator) = (log_on(&mut node, DESK), log_on(&mut node, OTHER), node.log_on());
     node.send(&command(operator, 1, &instrument()));
-    node.sequencer.replace_users(&[DESK, OTHER], &[account(OTHER, 8)], |_, _, _| false);
+    node.sequencer
+        .replace_users(&[DESK, OTHER].map(|user| (user, [0; 16])).into(), &[account(OTHER, 8)], |_, _, _| false);
     for (logon, number, account) in [(desk, 1, 8), (other, 1, 8), (other, 2, 7)] {
         node.send(&command(logon, number, &order_for_account(number, account)));
     }

@@ -3,10 +3,12 @@
 
 use crate::actors::markets::{ASSETS, any_owner, funded_account, padded};
 use crate::environment::random::Random;
-use engine::command::{FundsCommand, Transfer, TransferAction, WalletId, WideDecimal};
+use engine::command::{CustomerAction, CustomerCommand, FundsCommand, Transfer, TransferAction, WalletId, WideDecimal};
 use sequencer::replica::Replica;
 
 const SOURCES: [[u8; 16]; 2] = [padded("bank"), padded("chain")];
+/// The names that the treasury opens, freezes and closes. They never log on.
+pub const CUSTOMERS: [[u8; 16]; 3] = [padded("ann"), padded("ben"), padded("cy")];
 /// A source runs at most this many numbers ahead of the committed log.
 const WINDOW: u64 = 12;
 
@@ -23,8 +25,14 @@ struct Source {
 }
 
 impl Treasury {
-    /// Returns a source's next transfer, a retry of an earlier one, or another transfer under a used number.
+    /// Returns a source's next transfer, a retry of an earlier one, another transfer under a used number, or a change
+    /// of a customer.
     pub fn next(&mut self, random: &mut Random, committed: &Replica) -> Vec<u8> {
+        if random.one_in(12) {
+            use CustomerAction::{Close, Freeze, Open, Unfreeze};
+            let action = [Open, Open, Freeze, Unfreeze, Close][random.below(5) as usize];
+            return CustomerCommand::SetStatus(any_customer(random), action).encode();
+        }
         let index = random.below(SOURCES.len() as u64) as usize;
         let (name, source) = (&SOURCES[index], &mut self.0[index]);
         let last = committed.engine().last_transfer_number(name).min(source.transfers.len() as u64);
@@ -48,11 +56,18 @@ impl Treasury {
     }
 }
 
+fn any_customer(random: &mut Random) -> [u8; 16] {
+    CUSTOMERS[random.below(CUSTOMERS.len() as u64) as usize]
+}
+
 impl Source {
     fn create(&mut self, name: &[u8; 16], number: u64, random: &mut Random, committed: &Replica) -> Vec<u8> {
         let (asset, decimals, whole_max) = ASSETS[random.below(ASSETS.len() as u64) as usize];
-        let [wallet, to] =
-            [(); 2].map(|()| WalletId { owner: any_owner(random, committed), account: funded_account(random), asset });
+        let [wallet, to] = [(); 2].map(|()| {
+            let is_customer = number > WINDOW && random.one_in(6);
+            let owner = if is_customer { any_customer(random) } else { any_owner(random, committed) };
+            WalletId { owner, account: funded_account(random), asset }
+        });
         let places = decimals + u8::from(random.one_in(30)); // occasionally inexact
         let one = 10_u64.pow(places.into());
         let mantissa = i128::from(random.below(whole_max)) * i128::from(one) + i128::from(random.below(one));

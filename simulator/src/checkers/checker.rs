@@ -358,7 +358,9 @@ impl Checker {
             || [set_user_status_codec::SBE_TEMPLATE_ID, amend_instrument_codec::SBE_TEMPLATE_ID].contains(&template)
             || (define_asset_codec::SBE_TEMPLATE_ID..=set_fees_codec::SBE_TEMPLATE_ID).contains(&template);
         let lacks_role = is_admin_command && !user.roles.get_administer()
-            || TRANSFER_TEMPLATES.contains(&template) && !user.roles.get_treasury()
+            || (TRANSFER_TEMPLATES.contains(&template)
+                || template == messages::set_customer_status_codec::SBE_TEMPLATE_ID)
+                && !user.roles.get_treasury()
             || template == publish_codec::SBE_TEMPLATE_ID && !user.roles.get_publish();
         let is_executed = frame.command.number != 0 && !matches!(events, [Event::Rejected(_)]);
         self.require(!(lacks_role && is_executed), || {

@@ -1,12 +1,14 @@
 //! Checks balances, holds and fees. It follows the committed log with a ledger of its own, and uses none of the
 //! engine's arithmetic.
 
+mod customers;
 mod ledger;
 mod terms;
 mod transfers;
 
+use customers::CustomerChecker;
 use engine::command::{Command, FundsCommand, Side, WalletId};
-use engine::event::{Event, Fill, TradeBusted};
+use engine::event::{Administered, Event, Fill, TradeBusted};
 use engine::funds::FEES_OWNER;
 use engine::limits::TRADES_KEPT;
 use engine::rows::EventRow;
@@ -39,6 +41,7 @@ pub struct FundsChecker {
     terms: Terms,
     ledger: Ledger,
     transfers: TransferChecker,
+    customers: CustomerChecker,
     /// The owner and account with which each live funded order was entered, by order id.
     orders: BTreeMap<u64, (UserName, u32)>,
     /// The sessions that may have live funded orders.
@@ -64,7 +67,11 @@ impl FundsChecker {
         if let Some(response @ (Event::Administered(_) | Event::InstrumentDefined(_) | Event::Rejected(_))) =
             events.first()
         {
-            match engine::decode(frame.command.body, LOGIC_VERSION) {
+            let command = engine::decode(frame.command.body, LOGIC_VERSION);
+            if let (Ok(command), Event::Administered(Administered { id: 0, .. })) = (&command, response) {
+                self.customers.accepted(command, &self.ledger)?;
+            }
+            match command {
                 Ok(Command::Funds(FundsCommand::Transfer(transfer))) => {
                     self.transfers.executed(&transfer, response, &self.terms, &mut self.ledger)?
                 }

@@ -36,6 +36,12 @@ class MarketGateway:
     def replace_keys(self, key_hashes: list[bytes]) -> None:
         """Accept only these keys, and close the WebSockets that use any other key."""
 
+    def change_customer_keys(self, changes: list[tuple[bytes, bool]]) -> None:
+        """Accept (True) or revoke the keys with these hashes, in this order."""
+
+    def take_new_client(self) -> bool:
+        """Return True if a client has connected since the last call."""
+
     def replace_tls(self, pems: tuple[bytes, bytes, bytes | None]) -> None:
         """Use these certificates from now on, and close connections that are no longer trusted. Raises ConfigError."""
 

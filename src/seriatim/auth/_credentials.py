@@ -6,6 +6,8 @@ import json
 NAME_BYTES, FINGERPRINT_BYTES = 12, 20
 CREDENTIALS_MAX = 256
 """The most credentials that one logon may name."""
+CUSTOMER_KEY = b"customer key"
+"""The name in the credential of every customer's key. Its fingerprint is the start of the key's hash."""
 KINDS = {"http": "api-key", "fix": "fix-client"}
 """The kind of credential of each kind of gateway."""
 
@@ -35,6 +37,11 @@ def name_digest(kind: str, name: str) -> bytes:
 def credential(kind: str, name: str, fingerprint: str) -> bytes:
     """The value that a logon names."""
     return name_digest(kind, name) + bytes.fromhex(fingerprint)
+
+
+def secret_digest(salt: str, owner: str, secret: bytes) -> bytes:
+    """The `SecretDigest` that binds an owner in the log. Without the salt, it confirms no guess of the secret."""
+    return _digest("salt", salt)[:4] + _digest("secret", salt, owner, secret.hex())[:12]
 
 
 def _digest(*parts: str) -> bytes:

@@ -12,12 +12,14 @@ from seriatim.schemas import (
     InstrumentsRequest,
     NamedSessionsRequest,
     OrdersRequest,
+    OwnersRequest,
 )
 
 Request = (
     FollowRequest
     | EventsRequest
     | OrdersRequest
+    | OwnersRequest
     | InstrumentsRequest
     | NamedSessionsRequest
     | CheckpointRequest

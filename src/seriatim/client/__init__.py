@@ -3,7 +3,7 @@
 from importlib import import_module
 from typing import TYPE_CHECKING
 
-from seriatim.client._admin import administer, administer_async
+from seriatim.client._admin import administer, administer_async, administer_many
 from seriatim.client._blocking import Client
 from seriatim.client._commands import AnyCommand
 from seriatim.client._instrument_table import fetch_instruments
@@ -28,5 +28,6 @@ __all__ = [
     "LinkSession",
     "administer",
     "administer_async",
+    "administer_many",
     "fetch_instruments",
 ]

@@ -28,7 +28,7 @@ from seriatim.client._session import (
 from seriatim.client._session_orders import live_orders
 from seriatim.client._waiters import SEND, Lane, Waiters
 from seriatim.config import check_time
-from seriatim.engine import Balance, ClientEvent, EventArray, Funds
+from seriatim.engine import Balance, ClientEvent, Customer, EventArray, Funds
 from seriatim.engine.event_rows import client_event_of, unpack_event
 from seriatim.errors import Disconnected, OutcomeUnknown, SessionEnded
 
@@ -233,9 +233,13 @@ class AsyncClient(BaseClient):
         """See `Client.balances`. The query runs in a thread."""
         return (await self._funds(all_owners=False)).balances
 
-    async def funds(self) -> Funds:
+    async def funds(self, owner: str | None = None) -> Funds:
         """See `Client.funds`. The query runs in a thread."""
-        return await self._funds(all_owners=True)
+        return await (self._funds(all_owners=True) if owner is None else asyncio.to_thread(self._funds_of, owner))
+
+    async def customers(self, name: str | None = None) -> tuple[Customer, ...]:
+        """See `Client.customers`. The query runs in a thread."""
+        return await asyncio.to_thread(self._customers, name)
 
     async def _funds(self, *, all_owners: bool) -> Funds:
         if self._virtual is not None:

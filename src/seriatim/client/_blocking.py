@@ -23,7 +23,7 @@ from seriatim.client._session import (
 )
 from seriatim.client._session_orders import live_orders
 from seriatim.config import check_time
-from seriatim.engine import Balance, EventArray, Funds
+from seriatim.engine import Balance, Customer, EventArray, Funds
 from seriatim.errors import OutcomeUnknown
 
 
@@ -229,11 +229,18 @@ class Client(BaseClient):
         """
         return self._funds(all_owners=False).balances
 
-    def funds(self) -> Funds:
+    def funds(self, owner: str | None = None) -> Funds:
         """Like `balances`, with the assets, funded instruments, fees and pending withdrawals. The operator and the
-        roles `treasury`, `administer` and `observe` get those of all owners, and the sources of transfers.
+        roles `treasury`, `administer` and `observe` get those of all owners, and the sources of transfers. They can
+        also ask for one `owner`, spelled as in a `Deposit`, which raises ConfigError if that is unknown.
         """
-        return self._funds(all_owners=True)
+        return self._funds(all_owners=True) if owner is None else self._funds_of(owner)
+
+    def customers(self, name: str | None = None) -> tuple[Customer, ...]:
+        """Return all customers by name, or only the one with this name if it exists. Roles and errors are as for the
+        `funds` of all owners.
+        """
+        return self._customers(name)
 
     def _funds(self, *, all_owners: bool) -> Funds:
         if self._virtual is not None:

@@ -22,7 +22,7 @@ from seriatim.client._native_link import NativeLink
 from seriatim.client._outcome import Outcome, read_outcome
 from seriatim.client._replies import Replies
 from seriatim.config import IPC, ClientConfig
-from seriatim.engine import EVENT, EventArray, Funds
+from seriatim.engine import EVENT, Customer, EventArray, Funds
 from seriatim.errors import ConfigError, Disconnected, OutcomeForgotten, OutcomeUnknown, UsedAfterFork
 from seriatim.schemas import OutcomeKind
 
@@ -235,7 +235,6 @@ class BaseClient:
         """Return the blocking query for this session's funds."""
         if not self.session:
             raise Disconnected("this client has no session yet; call connect() first")
-        is_relaxed = LastEvent(*self._session.last_known_event).epoch != 0
         return partial(
             query_funds,
             self._link.recorder_config(),
@@ -243,8 +242,27 @@ class BaseClient:
             on_behalf_of=self._claim.on_behalf_of,
             tenant=self._claim.tenant,
             all_owners=all_owners,
-            asks_node=is_relaxed or self.path == "grpc",  # a gRPC gateway may lead to a cluster
+            asks_node=self._asks_node(),
         )
+
+    def _asks_node(self) -> bool:
+        is_relaxed = LastEvent(*self._session.last_known_event).epoch != 0
+        return is_relaxed or self.path == "grpc"  # a gRPC gateway may lead to a cluster
+
+    def _funds_of(self, owner: str) -> Funds:
+        from seriatim.client._owners import query_owner  # noqa: PLC0415  most clients need no snapshot reader
+
+        found = query_owner(self._link.recorder_config(), owner, asks_node=self._asks_node())
+        if not (found.is_known or found.funds.balances):
+            raise ConfigError(f"the venue knows no owner {owner!r}, or several; check the name")
+        return found.funds
+
+    def _customers(self, name: str | None) -> tuple[Customer, ...]:
+        from seriatim.client._owners import query_customers  # noqa: PLC0415  as in `_funds_of`
+
+        if name == "":
+            return ()
+        return tuple(query_customers(self._link.recorder_config(), name or "", asks_node=self._asks_node()).customers)
 
     def _timeout(self, timeout_s: float | None) -> float:
         return self.config.timeout_s if timeout_s is None else timeout_s

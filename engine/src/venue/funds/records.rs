@@ -94,7 +94,7 @@ pub struct Posting {
 /// A transfer that consumed its number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DecidedTransfer {
-    /// The command as sent.
+    /// The command, with the owners that its names stand for.
     pub transfer: Transfer,
     /// The reject reason, if it was refused.
     pub result: Result<(), RejectReason>,

@@ -36,6 +36,10 @@ pub struct AgentShared {
     pub slow_consumers: AtomicU64,
     /// The SHA-256 hash of each API key, posted when the keys are reloaded.
     pub keys: Mailbox<BTreeSet<[u8; 32]>>,
+    /// The hash of each customer's key that was issued (true) or revoked since the loop last looked.
+    pub customer_keys: Mailbox<Vec<([u8; 32], bool)>>,
+    /// Set when a client has connected.
+    pub has_new_client: AtomicBool,
     /// Set to stop the loop.
     pub is_stopping: AtomicBool,
 }
@@ -133,7 +137,18 @@ impl WebSocketAgent {
             self.clients.values_mut().for_each(|client| client.close_if_revoked(&self.policy, now_ns));
             self.pending_writes.extend(self.clients.keys());
         });
+        self.shared.customer_keys.poll(|changes| {
+            for &(hash, is_valid) in &changes {
+                let keys = &mut self.policy.customer_keys;
+                _ = if is_valid { keys.insert(hash) } else { keys.remove(&hash) };
+            }
+            if changes.iter().any(|(_, is_valid)| !is_valid) {
+                self.clients.values_mut().for_each(|client| client.close_if_revoked(&self.policy, now_ns));
+                self.pending_writes.extend(self.clients.keys());
+            }
+        });
         for peer in self.accepted.drain(..) {
+            self.shared.has_new_client.store(true, Ordering::Relaxed);
             if self.clients.len() >= self.clients_max {
                 continue;
             }

@@ -40,6 +40,8 @@ const TRY_AGAIN_LATER: u16 = 1013;
 pub struct ClientPolicy {
     /// SHA-256 of the keys.
     pub keys: BTreeSet<[u8; 32]>,
+    /// SHA-256 of the customers' keys.
+    pub customer_keys: BTreeSet<[u8; 32]>,
     /// Default number of messages per second for each instrument.
     pub per_second: u32,
     /// Set if clients may subscribe without a key.
@@ -51,7 +53,11 @@ impl ClientPolicy {
     fn is_valid_key(&self, key: &str, presented: &Cell<Option<[u8; 32]>>) -> bool {
         let hash = <[u8; 32]>::from(Sha256::digest(key));
         presented.set(Some(hash));
-        self.keys.contains(&hash)
+        self.has_key(&hash)
+    }
+
+    fn has_key(&self, hash: &[u8; 32]) -> bool {
+        self.keys.contains(hash) || self.customer_keys.contains(hash)
     }
 }
 
@@ -207,7 +213,7 @@ impl WebSocketClient {
 
     /// Closes the WebSocket if `policy` no longer has its key.
     pub fn close_if_revoked(&mut self, policy: &ClientPolicy, now_ns: i64) {
-        if self.closing_ns.is_none() && self.key_hash.get().is_some_and(|hash| !policy.keys.contains(&hash)) {
+        if self.closing_ns.is_none() && self.key_hash.get().is_some_and(|hash| !policy.has_key(&hash)) {
             self.close(POLICY_VIOLATION, "wrong_key", now_ns);
         }
     }

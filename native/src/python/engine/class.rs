@@ -130,6 +130,10 @@ impl EngineHandle {
         self.call(py, |executor| executor.engine.set_tenant(session, tenant, inherits))
     }
 
+    fn bind_user(&self, py: Python<'_>, user: UserName, secret: [u8; 16]) -> PyResult<()> {
+        self.call(py, |executor| executor.engine.bind_user(user, secret))
+    }
+
     fn set_listed(&self, py: Python<'_>, user: UserName, #[pyo3(from_py_with = flag)] listed: bool) -> PyResult<bool> {
         self.call(py, |executor| executor.engine.set_listed(user, listed))
     }

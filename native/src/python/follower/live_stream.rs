@@ -71,8 +71,8 @@ struct Stream {
 
 impl Stream {
     fn may_send(&mut self, replica: &Replica) -> bool {
-        let (Subscription { user, has_key, .. }, sessions) = (&self.subscription, replica.sessions().count());
-        if !has_key && std::mem::replace(&mut self.checked_sessions, sessions) != sessions && has_users(replica) {
+        let (Subscription { user, has_key, .. }, sessions) = (&self.subscription, replica.sessions().total_count());
+        if !has_key && has_users(replica, std::mem::replace(&mut self.checked_sessions, sessions)) {
             return false;
         }
         self.sent_bytes < self.quota_bytes && (*user == OPERATOR || !replica.engine().user_status(user).is_disabled())

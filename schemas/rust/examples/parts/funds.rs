@@ -14,6 +14,20 @@ pub fn funds() -> Vec<Vector> {
             trade_id: 8, order_id: 3, cl_ord_id: 11, last_px: 5_859_400, last_qty: 60, instrument: 7, side: Side::Sell,
             fee_low: u64::MAX - 4, fee_high: -1, fee_exponent: -8, fee_terms: 1_u64 << 46,
         }),
+        vector!(set_customer_status_codec::SetCustomerStatus, SetCustomerStatusEncoder, SetCustomerStatusDecoder, {
+            customer: DESK, action: customer_action::CustomerAction::Freeze,
+        }),
+        vector!(issue_key_codec::IssueKey, IssueKeyEncoder, IssueKeyDecoder, {
+            customer: DESK, key_hash: &HASH, requests_per_second: 5, orders_per_second: 6, read_only: Boolean::True,
+        }),
+        vector!(revoke_key_codec::RevokeKey, RevokeKeyEncoder, RevokeKeyDecoder, { customer: DESK, key_hash: &HASH }),
+        vector!(list_client_codec::ListClient, ListClientEncoder, ListClientDecoder, {
+            alias: BANK, owner: DESK, secret: &[7; 16], gateway: 9, listed: Boolean::True,
+        }),
+        vector!(owners_request_codec::OwnersRequest, OwnersRequestEncoder, OwnersRequestDecoder, {
+            correlation_id: 99, proof: &HASH, user: BANK, subject: owners_subject::OwnersSubject::Funds, owner: DESK,
+            generation: 1, revision: 4,
+        }),
         vector!(define_asset_codec::DefineAsset, DefineAssetEncoder, DefineAssetDecoder, { asset: BTC, decimals: 8 }),
         instrument_vector!(
             define_funded_instrument_codec::DefineFundedInstrument, DefineFundedInstrumentEncoder,

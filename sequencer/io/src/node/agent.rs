@@ -185,9 +185,8 @@ impl Agent {
     fn housekeeping(&mut self, now_ns: i64, handoff: &JournalHandoff) -> Result<usize, Error> {
         let mut work = self.node.egress.connections.maintain(&mut self.ingress, now_ns)?;
         handoff.users.poll(|list| {
-            let names = list.users.names();
             let revoked = self.node.egress.connections.replace_users(list.users);
-            self.node.sequencer.replace_users(&names, &list.assigned, revoked.predicate());
+            self.node.sequencer.replace_users(&list.listed, &list.assigned, revoked.predicate());
             self.node.sequencer.set_listed_users_only(list.listed_users_only);
             work += 1;
         });

@@ -4,7 +4,7 @@ use hmac::{Hmac, KeyInit, Mac};
 use messages::logon_codec::LogonDecoder;
 use messages::roles::Roles;
 use sequencer::ingress::intake::ConnectionId;
-use sequencer::session::users::{self, Assignment, UserName};
+use sequencer::session::users::{self, Assignment, ListedUsers, UserName};
 use sha2::Sha256;
 use std::collections::BTreeSet;
 
@@ -27,7 +27,7 @@ impl Users {
     }
 
     /// Returns the names of all users.
-    pub fn names(&self) -> Vec<UserName> {
+    fn names(&self) -> Vec<UserName> {
         self.0.iter().map(|entry| entry.user.name).collect()
     }
 
@@ -78,6 +78,8 @@ impl Users {
 pub struct UserList {
     /// The users and their keys.
     pub users: Users,
+    /// The same users as the log records them.
+    pub listed: ListedUsers,
     /// Their ranges of accounts and self-trade groups, validated so that every replica accepts them.
     pub assigned: Vec<Assignment>,
     /// True if a gateway may log on only for these users.

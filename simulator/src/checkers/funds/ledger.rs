@@ -56,6 +56,11 @@ impl Ledger {
         self.0.len() as u64
     }
 
+    pub fn has_funds(&self, owner: Name) -> bool {
+        let owner = Key::from(WalletId { owner, account: 0, asset: Name::default() }).owner;
+        self.0.iter().any(|(key, entry)| key.owner == owner && entry.total != 0)
+    }
+
     pub fn post(&mut self, wallet: WalletId, units: i128) {
         self.0.entry(wallet.into()).or_default().total += units;
     }

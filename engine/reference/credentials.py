@@ -1,0 +1,58 @@
+"""Binds users and tenants to their secrets, and locks an owner whose name may have passed to a stranger."""
+
+from seriatim.engine.customers import ListClient
+from seriatim.engine.reference.owner_names import has_funds_or_orders
+from seriatim.engine.state.credentials import NO_SECRET, Binding, BindingStatus
+from seriatim.engine.state.engine_state import EngineState, UserStatus
+from seriatim.engine.state.limits import CLIENTS_MAX
+from seriatim.engine.state.rejection import check
+from seriatim.engine.state.validation import OPERATOR, is_alias, is_trader_name
+from seriatim.schemas import RejectReason
+
+
+def list_client(state: EngineState, command: ListClient) -> bool:
+    """List or remove a gateway's client. Return True if its owner is locked."""
+    owner, aliases = command.owner, state.credentials.aliases
+    check(is_alias(command.alias) and is_trader_name(owner) and owner != OPERATOR, RejectReason.INVALID_OWNER)
+    if command.listed:
+        has_capacity = max(len(aliases), len(state.credentials.bindings)) < CLIENTS_MAX
+        check(has_capacity or (command.alias, owner) in aliases, RejectReason.TOO_MANY_CUSTOMERS)
+        aliases[command.alias, owner] = command.gateway
+        if " " in owner:
+            bind(state, owner, command.secret)
+    else:
+        aliases.pop((command.alias, owner), None)
+        if " " in owner and all(owner != other for _, other in aliases):
+            set_status(state, owner, BindingStatus.REMOVED)
+    return state.credentials.status(owner) is BindingStatus.LOCKED
+
+
+def bind(state: EngineState, owner: str, secret: bytes) -> None:
+    """Record that an owner is listed with this secret."""
+    before = state.credentials.bindings.get(owner)
+    if before is None:
+        may_be_stranger = owner in state.customers or state.statuses.get(owner, UserStatus()).removed
+    elif before.status is BindingStatus.RESTORED:
+        may_be_stranger = secret != before.secret and secret[:4] == before.secret[:4]  # the same salt
+    else:
+        may_be_stranger = secret != before.secret and before.status is not BindingStatus.LISTED
+    if may_be_stranger and (owner in state.customers or has_funds_or_orders(state, owner)):
+        state.credentials.bindings[owner] = Binding(
+            BindingStatus.LOCKED, before.secret if before else NO_SECRET, secret
+        )
+    else:
+        state.credentials.bindings[owner] = Binding(BindingStatus.LISTED, secret, secret)
+
+
+def set_status(state: EngineState, owner: str, status: BindingStatus) -> None:
+    """Change the status of an owner that is bound. `LISTED` also accepts the secret that was listed last."""
+    if before := state.credentials.bindings.get(owner):
+        secret = before.listed if status is BindingStatus.LISTED else before.secret
+        state.credentials.bindings[owner] = Binding(status, secret, before.listed)
+
+
+def mark_restored(state: EngineState) -> None:
+    """Note that the log may have lost changes of the credentials."""
+    for owner in state.credentials.bindings:
+        if state.credentials.status(owner) is BindingStatus.LISTED:
+            set_status(state, owner, BindingStatus.RESTORED)

@@ -1,0 +1,87 @@
+//! Binds users and tenants to their secrets. A name in a settings file can be reused, so another secret under a removed
+//! name locks an owner that has funds or orders, until an operator enables it.
+
+use super::CommandResult;
+use super::owner_names::is_alias;
+use crate::engine::Engine;
+use crate::limits::CLIENTS_MAX;
+use crate::logic::CUSTOMERS;
+use crate::protocol::command::{ListClient, SecretDigest};
+use crate::protocol::event::{Event, RejectReason};
+use crate::venue::credentials::{Binding, BindingStatus};
+use crate::venue::funds::is_trading_owner;
+use crate::venue::users::{OPERATOR, UserName, is_tenant_name, is_user_name};
+use messages::list_client_codec;
+
+impl Engine {
+    /// Binds a user to its secret, unless that is unknown. Call it before [`Engine::set_listed`] lists the user.
+    pub fn bind_user(&mut self, name: UserName, secret: SecretDigest) {
+        if self.logic_version >= CUSTOMERS && is_user_name(&name) && secret != SecretDigest::default() {
+            self.bind(name, secret);
+        }
+    }
+
+    /// Returns true if the owner is listed with this secret, so that binding it again would change nothing.
+    pub fn is_bound(&self, owner: &UserName, secret: SecretDigest) -> bool {
+        self.credentials.bindings.get(owner) == Some(&Binding::to(secret))
+    }
+
+    /// Lists or removes a gateway's client. The ack's id is 1 if its owner is locked.
+    pub(super) fn list_client(&mut self, session: u32, client: &ListClient, events: &mut Vec<Event>) -> CommandResult {
+        let ListClient { alias, owner, secret, gateway, listed } = *client;
+        if !is_alias(&alias) || !is_trading_owner(&owner) || owner == OPERATOR {
+            return Err(RejectReason::InvalidOwner);
+        }
+        let (credentials, is_tenant) = (&mut self.credentials, is_tenant_name(&owner));
+        if listed {
+            let is_full = credentials.aliases().len().max(credentials.bindings.len()) >= CLIENTS_MAX;
+            if is_full && !credentials.aliases().contains_key(&(alias, owner)) {
+                return Err(RejectReason::TooManyCustomers);
+            }
+            credentials.add_alias(alias, owner, gateway);
+            if is_tenant {
+                self.bind(owner, secret);
+            }
+        } else {
+            credentials.remove_alias(alias, owner);
+            if is_tenant && !credentials.has_alias(&owner) {
+                self.unbind(&owner);
+            }
+        }
+        self.administered(session, list_client_codec::SBE_TEMPLATE_ID, self.is_locked(&owner).into(), events);
+        Ok(())
+    }
+
+    fn bind(&mut self, owner: UserName, secret: SecretDigest) {
+        let (before, is_customer) = (self.credentials.bindings.get(&owner), self.customer_status(&owner).is_some());
+        let is_same_person = match before {
+            Some(binding) => binding.continues_with(&secret),
+            None => !is_customer && !self.user_status(&owner).removed,
+        };
+        let after = if is_same_person || !(is_customer || self.has_funds_or_orders(&owner)) {
+            Binding::to(secret)
+        } else {
+            self.statuses.bump_revision();
+            let former = before.map(|binding| binding.secret).unwrap_or_default();
+            Binding { status: BindingStatus::Locked, secret: former, listed: secret }
+        };
+        self.credentials.bindings.insert(owner, after);
+    }
+
+    pub(super) fn unbind(&mut self, owner: &UserName) {
+        if let Some(binding) = self.credentials.bindings.get_mut(owner) {
+            binding.status = BindingStatus::Removed;
+        }
+    }
+
+    /// Records an operator's word that the owner's present or next secret is the same person's.
+    pub(super) fn confirm_binding(&mut self, owner: &UserName) {
+        if let Some(binding) = self.credentials.bindings.get_mut(owner) {
+            *binding = Binding::to(binding.listed);
+        }
+    }
+
+    pub(super) fn is_locked(&self, owner: &UserName) -> bool {
+        self.credentials.status(owner) == Some(BindingStatus::Locked)
+    }
+}

@@ -1,0 +1,99 @@
+//! The credentials that settings files list, as far as the log must know them: the owner behind each alias, such as
+//! `key:bob`, and the secret to which each user or tenant is bound.
+
+use crate::protocol::command::SecretDigest;
+use crate::venue::users::{OPERATOR, UserName};
+use std::collections::BTreeMap;
+
+/// The first bytes of a digest, which identify its salt.
+const SALT_ID_BYTES: usize = 4;
+
+/// The status of an owner's credential. Snapshots store the numbers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum BindingStatus {
+    /// Another secret counts as a rotation.
+    Listed = 1,
+    /// Not listed again since a restore.
+    Restored = 2,
+    /// No longer listed.
+    Removed = 3,
+    /// Listed with a secret that may be a stranger's.
+    Locked = 4,
+}
+
+/// The secret that leads to an owner.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Binding {
+    pub status: BindingStatus,
+    /// The secret to which the owner's funds and orders belong.
+    pub secret: SecretDigest,
+    /// The secret that was listed last. It replaces `secret` when a locked owner is enabled.
+    pub listed: SecretDigest,
+}
+
+impl Binding {
+    pub fn to(secret: SecretDigest) -> Self {
+        Self { status: BindingStatus::Listed, secret, listed: secret }
+    }
+
+    /// Returns true if `secret` is this owner's, or a rotation of it. After a restore, a rotation looks like a removal
+    /// and a stranger's addition. Digests with different salts prove nothing, and must not lock out a whole venue.
+    pub fn continues_with(&self, secret: &SecretDigest) -> bool {
+        let has_other_salt = self.secret[..SALT_ID_BYTES] != secret[..SALT_ID_BYTES];
+        self.secret == *secret
+            || self.status == BindingStatus::Listed
+            || self.status == BindingStatus::Restored && has_other_salt
+    }
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Credentials {
+    pub bindings: BTreeMap<UserName, Binding>,
+    /// The gateway that has last listed each pair of alias and owner.
+    aliases: BTreeMap<(UserName, UserName), u64>,
+    alias_counts: BTreeMap<UserName, u32>,
+}
+
+impl Credentials {
+    pub fn is_empty(&self) -> bool {
+        self.bindings.is_empty() && self.aliases.is_empty()
+    }
+
+    pub fn status(&self, owner: &UserName) -> Option<BindingStatus> {
+        self.bindings.get(owner).map(|binding| binding.status)
+    }
+
+    pub fn aliases(&self) -> &BTreeMap<(UserName, UserName), u64> {
+        &self.aliases
+    }
+
+    pub fn has_alias(&self, owner: &UserName) -> bool {
+        self.alias_counts.contains_key(owner)
+    }
+
+    /// Returns the owners behind an alias. Gateways with different settings may give it several.
+    pub fn owners_of(&self, alias: UserName) -> impl Iterator<Item = UserName> {
+        self.aliases.range((alias, OPERATOR)..=(alias, [u8::MAX; 16])).map(|(&(_, owner), _)| owner)
+    }
+
+    pub fn add_alias(&mut self, alias: UserName, owner: UserName, gateway: u64) {
+        if self.aliases.insert((alias, owner), gateway).is_none() {
+            *self.alias_counts.entry(owner).or_default() += 1;
+        }
+    }
+
+    pub fn remove_alias(&mut self, alias: UserName, owner: UserName) {
+        if self.aliases.remove(&(alias, owner)).is_some()
+            && let Some(count @ 2..) = self.alias_counts.remove(&owner)
+        {
+            self.alias_counts.insert(owner, count - 1);
+        }
+    }
+
+    /// Notes that the log may have lost changes of the credentials.
+    pub fn mark_restored(&mut self) {
+        for binding in self.bindings.values_mut().filter(|binding| binding.status == BindingStatus::Listed) {
+            binding.status = BindingStatus::Restored;
+        }
+    }
+}

@@ -1,0 +1,97 @@
+"""Queries a recorder for customers, for the credentials in the log, and for one owner's funds.
+
+All three raise like `query_chunks`.
+"""
+
+import struct
+from collections.abc import Callable
+from typing import Any, NamedTuple
+
+from seriatim._common.virtual import require_real_time
+from seriatim._transport.recorder_query import query_chunks
+from seriatim.config import ClientConfig
+from seriatim.engine import Customer, Funds
+from seriatim.engine.funds import read_funds
+from seriatim.engine.state.credentials import BindingStatus, Credentials
+from seriatim.engine.state.snapshot.customers import parse_credentials, parse_customers
+from seriatim.engine.state.snapshot.packing import SectionReader
+from seriatim.engine.values import owner_name
+from seriatim.schemas import OwnersRequest, OwnersSubject
+
+SCHEMA_VERSION_MIN = 8
+CUSTOMERS_LOGIC_VERSION = 9
+CUSTOMERS_HEAD = struct.Struct("<I?")
+"""Precedes a `CUST` payload: the generation, and whether all customers follow."""
+CREDENTIALS_HEAD = struct.Struct("<I")
+"""Precedes a `CRED` payload: the logic version."""
+FUNDS_HEAD = struct.Struct("<16s?B")
+"""Precedes a `FUND` payload: the owner, whether the log knows it, and its `BindingStatus` or 0."""
+
+
+class CustomerList(NamedTuple):
+    """Customers at one point of the log."""
+
+    position: tuple[int, int]
+    """The generation and the revision."""
+    is_whole: bool
+    customers: list[Customer]
+
+
+class OwnerFunds(NamedTuple):
+    """The owner that a name stands for, with its funds and the sources of transfers."""
+
+    owner: str
+    is_known: bool
+    binding: BindingStatus | None
+    funds: Funds
+
+
+def query_customers(
+    config: ClientConfig, name: str = "", after: tuple[int, int] = (0, 0), **options: Any
+) -> CustomerList:
+    """Return one customer, all of them, or if possible only those that have changed `after` a position."""
+    (generation, is_whole), rest = _query(config, OwnersSubject.CUSTOMERS, CUSTOMERS_HEAD, name, after, **options)
+    revision, customers = parse_customers(SectionReader(rest, name="CUST"))
+    return CustomerList((generation, revision), is_whole, customers)
+
+
+def query_credentials(config: ClientConfig, **options: Any) -> Credentials | None:
+    """Return the aliases and bindings; None if the log's logic version has none."""
+    (logic_version,), rest = _query(config, OwnersSubject.CREDENTIALS, CREDENTIALS_HEAD, **options)
+    return parse_credentials(SectionReader(rest, name="CRED")) if logic_version >= CUSTOMERS_LOGIC_VERSION else None
+
+
+def query_owner(config: ClientConfig, name: str, **options: Any) -> OwnerFunds:
+    """Look up an owner in any spelling. Raises FieldOutOfRangeError if `name` is none."""
+    (owner, is_known, binding), rest = _query(config, OwnersSubject.FUNDS, FUNDS_HEAD, name, **options)
+    status = BindingStatus(binding) if binding else None
+    return OwnerFunds(owner.rstrip(b"\0").decode(), is_known, status, read_funds(rest))
+
+
+def _query(
+    config: ClientConfig,
+    subject: OwnersSubject,
+    head: struct.Struct,
+    name: str = "",
+    after: tuple[int, int] = (0, 0),
+    *,
+    check: Callable[[], None] = lambda: None,
+    **options: Any,
+) -> tuple[tuple[Any, ...], memoryview]:
+    require_real_time("query a real recorder", "read the simulated venue's funds with `funds()`")
+    owner = owner_name("owner", name).decode()
+
+    def request(correlation_id: int, proof: bytes) -> OwnersRequest:
+        return OwnersRequest(
+            correlation_id=correlation_id,
+            proof=proof,
+            user=config.user,
+            subject=subject,
+            owner=owner,
+            generation=after[0],
+            revision=after[1],
+        )
+
+    what, options = f"the {subject.name.lower()}", options | {"schema_version_min": SCHEMA_VERSION_MIN}
+    _, payload = query_chunks(config, what, request, lambda header: header.bytes_left, check=check, **options)
+    return head.unpack_from(payload), memoryview(payload)[head.size :]
