@@ -72,14 +72,14 @@ def with_cluster_clients(config: FixConfig, view: GatewayView, *, is_closed: boo
 
 
 def client_owners(config: FixConfig, view: GatewayView) -> dict[str, ClientOwner]:
-    """The owner of each trading client that is not revoked. A disabled client keeps its owner."""
+    """The owner of each trading client. A disabled one keeps its owner, unless it is revoked or a placeholder."""
     salt, refused = view.tag_key or config.venue.key.hex(), set(view.refused.values())
     return {
         party.comp_id: ClientOwner(party.user)
         if party.user
         else ClientOwner("", tenant_label(party.comp_id, config.comp_id), _fingerprint(party, config), salt)
         for party in config.counterparties
-        if party.may_trade and party is not NOBODY and not (party.disabled and party.comp_id in refused)
+        if party.may_trade and not (party.disabled and (party.comp_id in refused or not party.password))
     }
 
 

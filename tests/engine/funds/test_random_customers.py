@@ -39,6 +39,7 @@ REASONS = "UNKNOWN_CUSTOMER CUSTOMER_CLOSED CUSTOMER_FROZEN CUSTOMER_NOT_EMPTY N
 def customer_steps(rng: random.Random, checker: DifferentialChecker) -> Iterator[Step]:
     pick, numbers = rng.choice, count(1)
     opened = [SetCustomerStatus(CustomerAction.OPEN, name) for name in USERS[: pick([0, 2, 3, 3])]]
+    opened += [SetCustomerStatus(CustomerAction.CLOSE, "cy")] * pick([0, 1])
     yield from (Step(each, 1) for each in (Asset("OAK", 0), Asset("USD", 2), MARKET, *opened))
     for cl_ord_id in count(1):
         name, key, asset, state = pick(NAMES), pick("123456") * 64, pick(["OAK", "USD"]), checker.state()
