@@ -14,6 +14,7 @@ import click
 
 from seriatim._core.bus import PAYLOAD_BYTES_MAX
 from seriatim.client import Client
+from seriatim.client._operator_session import operator_client
 from seriatim.client._origin import KEY_LIFE_S, command_key
 from seriatim.client._publishing import encode_message, open_batch, publish_all
 from seriatim.config import ClientConfig
@@ -22,7 +23,6 @@ from seriatim.schemas import RefusalReason
 from seriatim.tools.options.connection import connection_config, connection_options
 from seriatim.tools.options.param_types import Number
 from seriatim.tools.options.shared import is_given, json_option, option
-from seriatim.venue.operator_session import operator_client
 from seriatim.venue.runtime.signals import Terminated
 
 READ_BYTES = 1 << 20

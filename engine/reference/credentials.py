@@ -36,7 +36,8 @@ def bind(state: EngineState, owner: str, secret: bytes) -> None:
         may_be_stranger = secret != before.secret and secret[:4] == before.secret[:4]  # the same salt
     else:
         may_be_stranger = secret != before.secret and before.status is not BindingStatus.LISTED
-    if may_be_stranger and (owner in state.customers or has_funds_or_orders(state, owner)):
+    has_wallet = any(wallet.owner == owner for wallet in state.funds.totals)
+    if may_be_stranger and (owner in state.customers or has_wallet or has_funds_or_orders(state, owner)):
         state.credentials.bindings[owner] = Binding(
             BindingStatus.LOCKED, before.secret if before else NO_SECRET, secret
         )

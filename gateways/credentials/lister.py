@@ -17,6 +17,7 @@ from seriatim._common.log import Log
 from seriatim._common.throttled_log import ThrottledLog
 from seriatim.auth._credentials import secret_digest
 from seriatim.client._admin import call_many, rejection_of
+from seriatim.client._operator_session import operator_client
 from seriatim.client._owners import CUSTOMERS_LOGIC_VERSION, query_credentials
 from seriatim.config import ClientConfig
 from seriatim.engine import EventKind, FieldOutOfRangeError, tenant_owner
@@ -25,7 +26,6 @@ from seriatim.engine.state.credentials import NO_SECRET, Binding, BindingStatus,
 from seriatim.engine.values import owner_name
 from seriatim.errors import Disconnected, FollowRefused, SeriatimError
 from seriatim.schemas import FollowEnd
-from seriatim.venue.operator_session import operator_client
 
 log = Log("seriatim.gateway")
 

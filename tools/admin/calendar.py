@@ -9,6 +9,7 @@ import click
 
 from seriatim._common.validation import check_keys, read_toml
 from seriatim.client import administer, fetch_instruments
+from seriatim.client._operator_session import operator_client
 from seriatim.config import ClientConfig
 from seriatim.engine import AssignCalendar, Calendar, Command, SetCalendar
 from seriatim.errors import CommandRejected, ConfigError
@@ -17,7 +18,6 @@ from seriatim.tools.admin.instrument_names import BySymbol, InstrumentName, reso
 from seriatim.tools.options.shared import FILE, option, stacked
 from seriatim.tools.output.tables import print_line
 from seriatim.venue.calendar_file import read_calendars
-from seriatim.venue.operator_session import operator_client
 from seriatim.venue.values import Symbol
 
 NAME = click.argument("name", type=Symbol())

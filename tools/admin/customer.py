@@ -11,6 +11,7 @@ from typing import Any
 import click
 
 from seriatim.client._admin import call_many, rejection_of
+from seriatim.client._operator_session import operator_client
 from seriatim.client._owners import CUSTOMERS_LOGIC_VERSION, query_customers
 from seriatim.config import ClientConfig
 from seriatim.engine import CustomerAction, EventKind, IssueKey, RevokeKey, SetCustomerStatus
@@ -23,7 +24,6 @@ from seriatim.tools.admin.execution import Action, plain, rejection_json, sends_
 from seriatim.tools.options.param_types import Integer, NonEmptyPath
 from seriatim.tools.options.shared import option
 from seriatim.tools.output.tables import print_line
-from seriatim.venue.operator_session import operator_client
 
 ACTIONS = {
     CustomerAction.OPEN: ("opened", "Open customers.", "A name is permanent, so use your own id of that person."),

@@ -13,6 +13,7 @@ from typing import Any
 import numpy as np
 
 from seriatim.client._admin import administer, command_name
+from seriatim.client._operator_session import operator_client
 from seriatim.config import ClientConfig
 from seriatim.engine import (
     AmendInstrument,
@@ -35,7 +36,6 @@ from seriatim.tools.options.shared import (
     json_option,
 )
 from seriatim.tools.output.tables import print_line, stderr_console
-from seriatim.venue.operator_session import operator_client
 from seriatim.venue.runtime.signals import Terminated
 
 OUTCOME_UNKNOWN = (

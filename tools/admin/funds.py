@@ -149,7 +149,7 @@ def show_command(owner: str | None) -> Action:
 
     def show(config: ClientConfig, as_json: bool) -> None:
         owners = WalletOwners(config)
-        funds = owners.funds if owner is None else owners.funds_of(owner)
+        funds = owners.funds if owner is None else owners.funds_with_supplies(owner)
         report = funds_report(funds, owners.name_of, None if owner is None else owners.resolve(owner))
         if as_json:
             print(json.dumps(plain(report)))

@@ -11,6 +11,7 @@ from typing import Any
 import click
 
 from seriatim.client import administer, fetch_instruments
+from seriatim.client._operator_session import operator_client
 from seriatim.config import ClientConfig
 from seriatim.engine import AmendInstrument, DelistInstrument, InstrumentTable
 from seriatim.errors import CommandRejected, ConfigError, NoRecorder
@@ -25,7 +26,6 @@ from seriatim.tools.options.param_types import NonEmptyPath
 from seriatim.tools.options.shared import option
 from seriatim.tools.output.tables import print_line
 from seriatim.venue.funding import optional_funds
-from seriatim.venue.operator_session import operator_client
 from seriatim.venue.values import Price, Symbol
 
 NEW_ID = option("--new-id", type=ID, help="An unused ID above the current one. [default: above all IDs]")

@@ -10,6 +10,7 @@ import numpy as np
 
 from seriatim.client import Client
 from seriatim.client._admin import administer, command_name
+from seriatim.client._operator_session import operator_client
 from seriatim.config import ClientConfig
 from seriatim.engine import Deposit, EventKind, Funds, SettleWithdrawal, Transfer, Withdraw
 from seriatim.engine.funds import TENANT_PREFIX
@@ -21,7 +22,6 @@ from seriatim.tools.admin.wallet_owners import WalletOwners, exact_name
 from seriatim.tools.options.shared import is_given
 from seriatim.tools.output.tables import print_line
 from seriatim.venue.funding import asset_named, decimals_of
-from seriatim.venue.operator_session import operator_client
 from seriatim.venue.runtime.signals import Terminated
 
 DEFAULT_SOURCE = "admin"

@@ -4,6 +4,7 @@ from collections import Counter
 from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from dataclasses import replace
 from difflib import get_close_matches
 from functools import cached_property, partial
 
@@ -56,6 +57,15 @@ class WalletOwners:
     def funds_of(self, name: str) -> Funds:
         """The funds of at least this owner, with the assets and sources. Raises like `funds`."""
         return found.funds if (found := self._look_up(name)) and found.is_known else self.funds
+
+    def funds_with_supplies(self, name: str) -> Funds:
+        """Like `funds_of`, with the wallets that show each asset's supply."""
+        funds = self.funds_of(name)
+        if not any(each.owner == EXTERNAL_OWNER for each in funds.balances) and (
+            other := self._look_up(EXTERNAL_OWNER)
+        ):
+            return replace(funds, balances=funds.balances + other.funds.balances)
+        return funds
 
     def _look_up(self, name: str) -> OwnerFunds | None:
         """Ask the log, at a cost that does not depend on the other owners. An older recorder cannot respond."""

@@ -11,6 +11,7 @@ import click
 from seriatim._common.limits import CLIENT_TIMEOUT_S
 from seriatim._transport.drivers import is_driver_running
 from seriatim.auth.keys import read_key
+from seriatim.client._operator_session import temporary_driver
 from seriatim.cluster.access import (
     ClusterAccess,
     cluster_file_of,
@@ -31,7 +32,6 @@ from seriatim.tools.options.shared import (
     tls_ca_option,
     user_option,
 )
-from seriatim.venue.operator_session import temporary_driver
 
 connection_options = stacked(
     driver_option("Directory of the node's media driver"),

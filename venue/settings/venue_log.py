@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from seriatim.client import administer
+from seriatim.client._operator_session import operator_client
 from seriatim.cluster.access import ClusterAccess
 from seriatim.cluster.peer_service.protocol import Fields, PeerError
 from seriatim.cluster.settings.differences import title
@@ -21,7 +22,6 @@ from seriatim.cluster.settings.table import Changes, Settings, SettingsNotHeld
 from seriatim.config import ClientConfig
 from seriatim.engine import Command
 from seriatim.errors import CommandRejected, ConfigError, NoAnswer, SeriatimError
-from seriatim.venue.operator_session import operator_client
 from seriatim.venue.settings.listing_plan import HeldListing, ListingOutcome
 
 CONNECT_TIMEOUT_S, CALL_TIMEOUT_S = 3.0, 60.0

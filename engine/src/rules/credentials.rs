@@ -1,5 +1,5 @@
 //! Binds users and tenants to their secrets. A name in a settings file can be reused, so another secret under a removed
-//! name locks an owner that has funds or orders, until an operator enables it.
+//! name locks an owner that has a wallet or orders, until an operator enables it.
 
 use super::CommandResult;
 use super::owner_names::is_alias;
@@ -58,7 +58,9 @@ impl Engine {
             Some(binding) => binding.continues_with(&secret),
             None => !is_customer && !self.user_status(&owner).removed,
         };
-        let after = if is_same_person || !(is_customer || self.has_funds_or_orders(&owner)) {
+        // Even an empty wallet has a statement, and a bust can refill it.
+        let has_wallet = self.funds.wallets.in_order(Some(owner)).next().is_some();
+        let after = if is_same_person || !(is_customer || has_wallet || self.has_funds_or_orders(&owner)) {
             Binding::to(secret)
         } else {
             self.statuses.bump_revision();

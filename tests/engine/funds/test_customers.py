@@ -166,7 +166,7 @@ def test_logic_8_credits_a_spelling_literally_and_those_funds_stay_within_reach(
         (["remove", NEW, "enable"], True),
         (["remove", NEW, "enable", "remove", OLD], False),
         (["remove", "enable", NEW], True),
-        (["remove", "sweep", NEW], True),
+        (["remove", "sweep", NEW], False),
         (["restore", NEW], False),
         (["restore", OLD, NEW], True),
         (["restore", SALTED], True),
@@ -191,6 +191,10 @@ def test_only_the_same_secret_or_an_operator_regains_a_removed_owners_funds(mark
         actions[step]() if step in actions else list_with(step)
     market.reload()
     assert deposit(market, owner) == (0 if is_usable else "INVALID_OWNER")
+
+
+def test_a_name_without_a_wallet_or_an_order_passes_to_any_secret(market):
+    assert results(market, CLIENT, replace(CLIENT, listed=False), replace(CLIENT, secret=NEW)) == [0, 0, 0]
 
 
 def test_a_user_who_is_listed_under_a_customers_name_locks_it(customer):

@@ -7,10 +7,10 @@ from pathlib import Path
 import pytest
 
 from seriatim.client import Client, administer
+from seriatim.client._operator_session import operator_client
 from seriatim.engine import EventKind, MassCancel, RiskScope, SetKillSwitch
 from seriatim.errors import LogonRefused
 from seriatim.schemas import RefusalReason
-from seriatim.venue.operator_session import operator_client
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, counters, external_driver
 

@@ -1,4 +1,4 @@
-"""The session that successive `seriatim admin` commands share.
+"""The session that successive `seriatim admin` commands share, and in which gateways list their clients.
 
 Each command is a separate process, and a log can only ever hold a limited number of sessions. To conserve them, a
 command saves its session in a file in the media driver's directory, and the next command resumes it. This never takes
