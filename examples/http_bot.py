@@ -66,7 +66,8 @@ class Bot:
         positions = {each["instrument"]: each for each in self.get("/positions") if not each.get("delisted")}
         held = positions.get(self.symbol, {})
         lots = int(Decimal(held.get("quantity", 0)) / lot)
-        print("position", held.get("quantity", 0), "realized", held.get("realized_profit", 0), flush=True)
+        profit = Decimal(held.get("realized_profit", 0)) - Decimal(held.get("fees", 0))
+        print("position", held.get("quantity", 0), "realized", f"{profit:f}", flush=True)
         requests: list[dict[str, Any]] = [{"id": "cancel", "op": "cancel_all", "instrument": self.symbol}]
         for side, sign in (("buy", 1), ("sell", -1)):
             if sign * lots + LOTS <= POSITION_MAX_LOTS:

@@ -14,6 +14,7 @@ from seriatim.recorder.event_log.checkpoints import (
     session_entries,
 )
 from seriatim.recorder.event_log.reader import CommittedLog
+from seriatim.recorder.event_log.statement_index import StatementIndex
 from seriatim.recorder.ledger import LedgerReplica
 from seriatim.recorder.truncation.holds import Hold
 
@@ -34,9 +35,14 @@ class Checkpointer:
     """
 
     def __init__(
-        self, replica: LedgerReplica, folder: Path, snapshots: SnapshotSchedule, on_progress: Callable[[int], None]
+        self,
+        replica: LedgerReplica,
+        folder: Path,
+        snapshots: SnapshotSchedule,
+        statements: StatementIndex,
+        on_progress: Callable[[int], None],
     ) -> None:
-        self._replica, self._snapshots = replica, snapshots
+        self._replica, self._snapshots, self._statements = replica, snapshots, statements
         self._needs_snapshot = replica.was_loaded_without_ledger
         self._awaited_seq = 0
         """The ledger is safe once a snapshot at or after this seq is stored."""
@@ -53,7 +59,8 @@ class Checkpointer:
         replica, state = self._replica, self._replica.state
         venue = VenueCheckpoint(state.seq, state.time_ns, state.epoch, replica.listings(), replica.encode_ledger())
         sessions = session_entries(state.seq, self._ledger.take_checkpoints(of_all=True))
-        return [*funds_entries(state.seq, replica.encode_funds()), *sessions, venue.entry()]
+        heads = [self._statements.checkpoint(state.seq)] if replica.has_funds else []
+        return [*funds_entries(state.seq, replica.encode_funds()), *heads, *sessions, venue.entry()]
 
     def do_work(self) -> None:
         """If no snapshot contains the ledger yet, request one as soon as the logic version allows it."""

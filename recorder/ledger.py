@@ -9,7 +9,7 @@ import numpy as np
 
 from seriatim._core.follower import Backlog, EventOutput
 from seriatim._core.ledger import Ledger
-from seriatim._core.recording import funds_checkpoint
+from seriatim._core.recording import funds_checkpoint, has_funds
 from seriatim.client._named_sessions import FIX_SESSION, GATEWAY_SESSION
 from seriatim.journal import JournalError, JournalReader
 from seriatim.journal.storage.claims import WarningLogger
@@ -106,6 +106,11 @@ class LedgerReplica(RecordingReplica):
         """All sessions' orders and positions, as the event log stores them."""
         assert self.ledger is not None, "a recorder rebuilds a missing ledger before it records"
         return self.ledger.encode_without_names(self._native)
+
+    @property
+    def has_funds(self) -> bool:
+        """True if `encode_funds` is not empty."""
+        return has_funds(self._native)
 
     def encode_funds(self) -> str:
         """The venue's funds, as the event log stores them; empty if it has none."""

@@ -29,6 +29,7 @@ from seriatim.recorder.event_log import SegmentEnd
 from seriatim.recorder.event_log.checkpoints import Entry
 from seriatim.recorder.event_log.commit_request import SPEED_UP, is_commit_requested
 from seriatim.recorder.event_log.layout import segments
+from seriatim.recorder.event_log.statement_index import StatementIndex
 from seriatim.recorder.hash_check import HashChecker
 from seriatim.recorder.ledger import LedgerReplica, newest_snapshot_has_ledger, restore_with_ledger
 from seriatim.recorder.replay.context import RecorderContext
@@ -134,7 +135,11 @@ class Recorder(LogBuilder[Endpoints]):
         return [] if self._output is None else self._output.take_records()
 
     def _begin_serving(self, cluster_id: bytes) -> None:
-        self._checkpointer = Checkpointer(self._recording, self.config.log, self.snapshots, self._report_progress)
+        statements = StatementIndex(self.config.log, self._seq, has_funds=self._recording.has_funds)
+        self._committer.index_record = statements.entries
+        self._checkpointer = Checkpointer(
+            self._recording, self.config.log, self.snapshots, statements, self._report_progress
+        )
         self._committer.initial_entries, self._checkpointer.initial = self._checkpointer.initial, []
         self._writer.segment_checkpoints = self._segment_checkpoints
         self._resend_holds = ResendHolds(self.config.log, self.config.fix_hold_ns)
@@ -147,7 +152,9 @@ class Recorder(LogBuilder[Endpoints]):
         except OSError as error:
             self.log.warning("no shared memory: local followers get events only after a commit", error=str(error))
         self._follower.agent.set_event_output(output)
-        context = RecorderContext(self._recording, self._follower, output, self._committer, lambda: self._is_stale)
+        context = RecorderContext(
+            self._recording, self._follower, output, self._committer, lambda: self._is_stale, statements
+        )
         self._has_settings = self._is_member_journal or (self._reader.meta.was_backup and self._store.folder.exists())
         self._cluster_settings = self._store.read() if self._has_settings else Settings()
         config = self._with_cluster_users()

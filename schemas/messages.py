@@ -181,6 +181,7 @@ __all__ = [
     "SnapshotPacket",
     "StateQuery",
     "StateReport",
+    "StatementRequest",
     "Statistics",
     "Tick",
     "TimeInForce",
@@ -3417,6 +3418,36 @@ class OwnersRequest(Message, schema=SCHEMA, template_id=174, block_length=85):
         self._build(correlation_id, proof, user, subject, owner, generation, revision)
 
 
+class StatementRequest(Message, schema=SCHEMA, template_id=190, block_length=152):
+    """Requests an owner's postings, newest first. The response comes in FundsChunk messages."""
+
+    __slots__ = ()
+
+    correlation_id = Field(UINT64, at=0, id=10018)  # Chosen by the client and echoed in the response.
+    from_seq = Field(UINT64, at=8, id=10076)  # of the newest event to include; 0 for no limit
+    from_index = Field(UINT32, at=16, id=10077)  # index among the events of that seq
+    entries_max = Field(UINT32, at=20, id=10660)  # a page may be shorter without being the last
+    proof = Field(Bytes(32), at=24, id=10023)  # as in FollowRequest
+    # Name in the venue's user list; empty for the holder of the venue key.
+    user = Field(Text(16, "ascii"), at=56, id=553)
+    on_behalf_of = Field(Text(16, "ascii"), at=72, id=115)  # this user instead of the requester
+    tenant = Field(Text(64, "utf-8"), at=88, id=10120)  # that user's tenant with this label
+
+    def __init__(
+        self,
+        *,
+        correlation_id: int,
+        from_seq: int,
+        from_index: int,
+        entries_max: int,
+        proof: bytes,
+        user: str,
+        on_behalf_of: str,
+        tenant: str,
+    ) -> None:
+        self._build(correlation_id, from_seq, from_index, entries_max, proof, user, on_behalf_of, tenant)
+
+
 TEMPLATES: Mapping[int, type[Message]] = {
     Command.TEMPLATE_ID: Command,
     Sequenced.TEMPLATE_ID: Sequenced,
@@ -3545,6 +3576,7 @@ TEMPLATES: Mapping[int, type[Message]] = {
     RevokeKey.TEMPLATE_ID: RevokeKey,
     ListClient.TEMPLATE_ID: ListClient,
     OwnersRequest.TEMPLATE_ID: OwnersRequest,
+    StatementRequest.TEMPLATE_ID: StatementRequest,
 }
 
 

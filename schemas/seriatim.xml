@@ -772,6 +772,17 @@
         <field name="tenant" id="10120" type="SessionName" description="with session 0: that user's tenant with this label"/>
         <field name="allOwners" id="10495" type="Boolean" description="asks for everyone's funds, if the user's roles allow it"/>
     </sbe:message>
+    <sbe:message name="StatementRequest" id="190" sinceVersion="8"
+                 description="Requests an owner's postings, newest first. The response comes in FundsChunk messages.">
+        <field name="correlationId" id="10018" type="CorrelationId"/>
+        <field name="fromSeq" id="10076" type="SequenceNumber" description="of the newest event to include; 0 for no limit"/>
+        <field name="fromIndex" id="10077" type="uint32" description="index among the events of that seq"/>
+        <field name="entriesMax" id="10660" type="uint32" description="a page may be shorter without being the last"/>
+        <field name="proof" id="10023" type="Sha256" description="as in FollowRequest"/>
+        <field name="user" id="553" type="UserName"/>
+        <field name="onBehalfOf" id="115" type="UserName" description="this user instead of the requester"/>
+        <field name="tenant" id="10120" type="SessionName" description="that user's tenant with this label"/>
+    </sbe:message>
     <sbe:message name="FundsChunk" id="168" sinceVersion="7" description="Header of a chunk of the response to a FundsRequest.">
         <field name="bytesLeft" id="10139" type="uint64" description="in later chunks"/>
         <field name="crc" id="10004" type="Crc32c" description="of the payload"/>

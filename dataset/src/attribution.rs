@@ -186,16 +186,21 @@ pub fn copy_sessions(mut bytes: &[u8], sessions: &[u32], out: &mut Vec<u8>) {
 /// Returns the index and the changes of funds of each of the sorted `rows` that has any, given the attribution of their
 /// records, which may overlap. Returns `None` if that is malformed.
 pub fn funds_of<'a>(bytes: &'a [u8], rows: &[EventRow]) -> Option<Vec<(usize, &'a str)>> {
-    let (input, mut changes) = (&mut Decoder(bytes), Vec::new());
-    while !input.0.is_empty() {
-        if let Entry::Funds(key, text) = Entry::decode(input)?
-            && let Ok(row) = rows.binary_search_by_key(&key, |row| (row.seq, row.index))
-        {
-            changes.push((row, str::from_utf8(text).ok()?));
-        }
-    }
+    let with_row = |(key, text)| Some((rows.binary_search_by_key(&key, |row| (row.seq, row.index)).ok()?, text));
+    let mut changes = Vec::from_iter(funds_texts(bytes)?.into_iter().filter_map(with_row));
     changes.sort_by_key(|(row, _)| *row);
     changes.dedup_by_key(|(row, _)| *row);
+    Some(changes)
+}
+
+/// Returns the seq, the index and the changes of funds of each event that has any; `None` if `bytes` is malformed.
+pub fn funds_texts(bytes: &[u8]) -> Option<Vec<((u64, u32), &str)>> {
+    let (input, mut changes) = (&mut Decoder(bytes), Vec::new());
+    while !input.0.is_empty() {
+        if let Entry::Funds(key, text) = Entry::decode(input)? {
+            changes.push((key, str::from_utf8(text).ok()?));
+        }
+    }
     Some(changes)
 }
 

@@ -1,5 +1,6 @@
 //! Encodes the funds in the event log: the changes of each event, and a venue's whole state. Both are lines of
-//! tab-separated fields, which `sinks/funds.py` parses. See `docs/internals/event-log-format.md`.
+//! tab-separated fields, which `sinks/funds.py` and [`recorder::statements`] parse. See
+//! `docs/internals/event-log-format.md`.
 
 use crate::identities::{owner_label, subject_of};
 use crate::names::{Label, Named, transfer_kind};

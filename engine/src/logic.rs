@@ -100,6 +100,9 @@ pub const REPORTED_TRADES: u32 = 8;
 /// Adds assets, wallets, funded instruments, fees and transfers.
 pub const FUNDS: u32 = 8;
 
+/// Checkpoints have the fees of positions. No release that would lose them can follow such a log.
+pub const POSITION_FEES: u32 = 9;
+
 /// The log has customers with their keys, and the gateways' clients. A command that names no valid owner is rejected.
 pub const CUSTOMERS: u32 = 9;
 

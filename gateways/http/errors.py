@@ -45,7 +45,7 @@ def venue_unreachable() -> HttpError:
 
 
 def recorder_too_old() -> HttpError:
-    """Return the error for a read that a recorder of 0.3.0 cannot serve."""
+    """Return the error for a read that a recorder of an earlier release cannot serve."""
     message = "the venue's recorder is too old for this request; try again when the operator has upgraded it"
     return HttpError(503, "venue_away", message, retry_after_s=1.0)
 

@@ -12,7 +12,7 @@ import numpy as np
 from seriatim._transport.recorder_connection import RecorderConnectionPool, recorder_channel
 from seriatim.client._instruments import query_instruments
 from seriatim.config import ClientConfig
-from seriatim.engine import Instrument, InstrumentTable, ListingStatus
+from seriatim.engine import Instrument, InstrumentLookupError, InstrumentTable, ListingStatus
 from seriatim.gateways.http.errors import HttpError, recorder_too_old, symbol_unverified, venue_unreachable
 from seriatim.gateways.http.native_orders import OrderCodec
 from seriatim.gateways.http.shared_query import SILENCE_S, SharedQuery
@@ -89,6 +89,13 @@ class InstrumentDirectory:
     def has(self, symbol: str) -> bool:
         """Return True if the symbol was listed at the last query."""
         return symbol in self._by_symbol
+
+    def symbols_of(self, ids: set[int]) -> dict[int, str] | None:
+        """Return the symbol of each id, even a retired one; None if one is not known yet."""
+        try:
+            return {each: self._table[each].symbol for each in ids}
+        except InstrumentLookupError:
+            return None
 
     async def find(self, symbol: str) -> Instrument:
         """Return the instrument with this symbol. Raises HttpError."""

@@ -1,4 +1,4 @@
-"""Positions with their average price and realized profit, from the cost basis that the native core keeps."""
+"""Positions with their average price, realized profit and fees, from the sums that the native core keeps."""
 
 from decimal import Decimal, localcontext
 
@@ -10,8 +10,8 @@ LotsHeld = list[tuple[Sizes, int]]
 """The net lots under each traded id of an instrument, oldest first."""
 Holding = tuple[Sizes, list[int]]
 """The units of a cost basis, and its lots, cost and net payment."""
-NativePosition = tuple[bytes, bool, LotsHeld, Holding | None]
-"""An instrument's latest symbol, whether it is delisted, and the position in it."""
+NativePosition = tuple[bytes, bool, LotsHeld, Holding | None, str | None]
+"""An instrument's latest symbol, whether it is delisted, the position in it, and its fees."""
 PRECISION = 160
 """Enough digits for a 128-bit cost in the largest and the smallest ticks and lots."""
 AVERAGE_DIGITS = 6
@@ -27,9 +27,10 @@ def positions_of(rows: list[NativePosition]) -> list[dict[str, str | bool]]:
             {
                 "instrument": symbol.partition(b"\0")[0].decode("latin-1"),
                 **_amounts(lots_held, holding),
+                **({"fees": fees} if fees else {}),
                 **({"delisted": True} if is_delisted else {}),
             }
-            for symbol, is_delisted, lots_held, holding in sorted(rows, key=lambda row: not row[1])
+            for symbol, is_delisted, lots_held, holding, fees in sorted(rows, key=lambda row: not row[1])
         ]
 
 

@@ -12,6 +12,8 @@ from typing import Annotated, Literal
 from pydantic import AwareDatetime, BaseModel, BeforeValidator, ConfigDict, Field, WithJsonSchema
 from pydantic.json_schema import SkipJsonSchema
 
+from seriatim.client._statement import ENTRIES_MAX
+
 # These mirror `src/limits.rs`, which gives the reasons.
 ORDERS_MAX = 1_000
 """Maximum number of orders per request."""
@@ -158,7 +160,10 @@ class Position(BaseModel):
     quantity: str
     average_price: str | None = Field(None, description="by the average cost method; omitted if the quantity is 0")
     cost: str | None = Field(None, description="the cost basis; unrealized profit is quantity times price minus cost")
-    realized_profit: str | None = Field(None, description="the profit on all quantity closed since the first trade")
+    realized_profit: str | None = Field(None, description="on all quantity closed since the first trade, before fees")
+    fees: str | Absent = Field(
+        None, description="paid less rebates, in the quote asset; omitted without funded trades, or if unknown"
+    )
     delisted: bool | None = Field(None, description="true or omitted; another instrument may have taken the symbol")
 
 
@@ -170,6 +175,7 @@ class Balance(BaseModel):
     total: str
     held: str = Field(description="for live orders and pending withdrawals")
     available: str = Field(description="total less held; negative only after a bust")
+    withdrawing: str | Absent = Field(None, description="the part of `held` for pending withdrawals, if there are any")
 
 
 class FeeRates(BaseModel):
@@ -242,6 +248,43 @@ class ExecutionPage(Page):
     """Past executions."""
 
     executions: list[Execution]
+
+
+class StatementQuery(BaseModel):
+    """The parameters of a request for the statement."""
+
+    limit: int = Field(100, ge=1, le=ENTRIES_MAX, description="the maximum number of entries in the page")
+    page: Annotated[str, Field(pattern=r"^[0-9]{1,10}\.[1-9][0-9]{0,17}\.[0-9]{1,10}$")] | Absent = Field(
+        None, description="a response's `next_page`"
+    )
+
+
+class Posting(BaseModel):
+    """A change of one of your wallets."""
+
+    kind: Literal["deposit", "withdrawal", "transfer", "trade", "fee", "bust", "fee_refund"]
+    account: int
+    asset: str
+    amount: str = Field(description="negative if you paid it")
+    total: str = Field(description="the wallet's total after it")
+
+
+class StatementEntry(BaseModel):
+    """A trade, a bust, a deposit, a paid withdrawal or a transfer."""
+
+    id: str = Field(description="unique in your statement")
+    time: datetime
+    instrument: str | Absent = Field(None, description="of a trade or a bust: the symbol that was traded")
+    trade_id: int | Absent = None
+    source: str | Absent = Field(None, description="of any other entry: the system that has moved the funds")
+    number: int | Absent = Field(None, description="that system's number for it")
+    postings: list[Posting] = Field(description="in the order in which they were made")
+
+
+class StatementPage(Page):
+    """Changes of your wallets, newest first."""
+
+    entries: list[StatementEntry]
 
 
 class Problem(BaseModel):

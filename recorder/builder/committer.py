@@ -41,6 +41,8 @@ class Committer(Closeable):
         self.uncommitted = UncommittedSegment()
         self.initial_entries: list[Entry] = []
         """Further entries of the first record."""
+        self.index_record: Callable[[bytes, bytes], list[Entry]] = lambda _record, _attribution: []
+        """Returns further entries of each record, from its data and its attribution."""
         self.committed_index = index
         """The last block whose record is durable."""
         self.is_disk_full = False
@@ -66,17 +68,18 @@ class Committer(Closeable):
         """Extend `uncommitted` to the replica's position."""
         with self._lock:
             for record in self._take_records():
-                first_seq = record.first_seq
+                first_seq, data, attribution = record.first_seq, record.data, record.attribution
                 entries = record_entries(
                     first_seq,
-                    record.data,
+                    data,
                     record.sessions,
                     record.first_events,
                     record.eventless,
                     commands=record.gateway_commands,
-                    attribution=record.attribution,
+                    attribution=attribution,
                 )
                 entries += self.initial_entries + session_entries(record.next_seq - 1, record.checkpoints)
+                entries += self.index_record(data, attribution)
                 self.initial_entries = []
                 self.uncommitted.append(UncommittedRecord(first_seq, record.index, record.size_bytes, entries))
 

@@ -53,12 +53,12 @@ class VenueCheckpoint(NamedTuple):
         """The key and value under which the log stores this checkpoint."""
         header = _VENUE_HEADER.pack(self.time_ns, self.epoch, len(self.terms))
         payload = header + self.terms.tobytes() + self.ledger
-        return venue_checkpoint_key(self.seq), _value(self.seq, payload)
+        return venue_checkpoint_key(self.seq), sealed_value(self.seq, payload)
 
 
 def session_entries(seq: int, checkpoints: list[tuple[int, int, bytes]]) -> list[Entry]:
     """The entries of checkpoints that were taken after the command `seq`, each with its session and event number."""
-    return [(checkpoint_key(session, event), _value(seq, data)) for session, event, data in checkpoints]
+    return [(checkpoint_key(session, event), sealed_value(seq, data)) for session, event, data in checkpoints]
 
 
 def funds_entries(seq: int, funds: str) -> list[Entry]:
@@ -66,12 +66,13 @@ def funds_entries(seq: int, funds: str) -> list[Entry]:
     return session_entries(seq, [(_FUNDS_SESSION, seq, funds.encode())] if funds else [])
 
 
-def _value(seq: int, payload: bytes) -> bytes:
+def sealed_value(seq: int, payload: bytes) -> bytes:
+    """The value of an entry that belongs to `seq`, and has its own checksum."""
     return SEQ.pack(seq) + seal(payload)
 
 
 def payload_of(value: Any) -> bytes:
-    """The content of a checkpoint's entry. Raises `EventLogDamaged`."""
+    """The content of a `sealed_value`. Raises `EventLogDamaged`."""
     return unseal(value[SEQ.size :], "a checkpoint")
 
 

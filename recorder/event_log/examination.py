@@ -18,7 +18,16 @@ from seriatim.journal.format.layout import segment_path
 from seriatim.journal.storage.lock import preventing_truncation
 from seriatim.recorder.event_log.checkpoints import payload_of
 from seriatim.recorder.event_log.entries import SegmentFile, scan_entries
-from seriatim.recorder.event_log.layout import ATTRIBUTIONS, CHECKPOINTS, CHECKSUMS, RECORDS, SESSIONS, segments
+from seriatim.recorder.event_log.layout import (
+    ATTRIBUTIONS,
+    CHECKPOINTS,
+    CHECKSUMS,
+    LATER_KINDS,
+    RECORDS,
+    SESSIONS,
+    STATEMENTS,
+    segments,
+)
 from seriatim.recorder.event_log.layout import row_bytes as stored_row_bytes
 from seriatim.recorder.event_log.record import check_record
 from seriatim.recorder.event_log.session_commands import unseal
@@ -92,6 +101,8 @@ def _examine_segment(folder: Path, first_seq: int, row_bytes: int) -> SegmentEnd
             end = SegmentEnd(first_seq, None, header.block, header.next_seq, header.state_hash)
         for key, value in scan_entries(stored, ATTRIBUTIONS, CHECKSUMS):
             (unseal if key < CHECKPOINTS else payload_of)(value)  # raises on a checksum mismatch
+        for _, value in scan_entries(stored, STATEMENTS, LATER_KINDS):
+            payload_of(value)
         stored.check_entries()
         stored.check_allocation()
     return end

@@ -20,6 +20,8 @@ In a segment, one unnamed LMDB database holds the records and their indexes:
     'x' session event            a named session's checkpoint after that event
     'y' seq                      the venue's checkpoint after that seq
     'z' seq group                checksums of that seq's keys and index entries (see journal/io/src/derived.rs)
+    '{' seq index                a chunk of the owners' statement entries, from that event on
+    '|' seq                      the position of each owner's newest statement entry, as of that seq
 
 't', 'u' and 'w' exist from logic version 6 on, which introduced event numbers.
 """
@@ -54,6 +56,8 @@ START_PREFIX = "start-"
 SEQ = struct.Struct(">Q")
 RECORDS, SESSIONS, EVENTS, EVENTLESS, COMMANDS = b"r", b"s", b"t", b"u", b"w"
 ATTRIBUTIONS, CHECKPOINTS, VENUE_CHECKPOINTS, CHECKSUMS = b"v", b"x", b"y", b"z"
+STATEMENTS, STATEMENT_HEADS, LATER_KINDS = b"{", b"|", b"}"
+"""Earlier releases ignore the kinds after `CHECKSUMS`, as this one does those from `LATER_KINDS` on."""
 COMMAND = struct.Struct(">IQ")
 """The value of an `EVENTLESS` entry: session and command number."""
 _UNFINISHED = re.compile(r"(\d{20}\.lmdb|\d{20}\.snapshot\.\d+|log\.json)\.new")
@@ -62,6 +66,7 @@ _LOG_FILE_NAME = re.compile(
 )
 _RECORD_KEY = struct.Struct(">cQ")
 _SESSION_KEY = struct.Struct(">cIQ")
+_STATEMENT_KEY = struct.Struct(">cQI")
 
 
 def record_key(first_seq: int) -> bytes:
@@ -98,6 +103,14 @@ def venue_checkpoint_key(seq: int) -> bytes:
 
 def checksums_key(seq: int) -> bytes:
     return _RECORD_KEY.pack(CHECKSUMS, seq)
+
+
+def statement_key(seq: int, index: int) -> bytes:
+    return _STATEMENT_KEY.pack(STATEMENTS, seq, index)
+
+
+def heads_key(seq: int) -> bytes:
+    return _RECORD_KEY.pack(STATEMENT_HEADS, seq)
 
 
 def seq_of(key: bytes) -> int:

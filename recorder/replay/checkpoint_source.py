@@ -4,12 +4,16 @@ import math
 from collections.abc import Callable
 from functools import partial
 
+from seriatim._core.ledger import without_position_fees
 from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.event_log.checkpoints import StoredCheckpoint, session_checkpoint
 from seriatim.recorder.replay.context import RecorderContext
 from seriatim.recorder.replay.response import chunk_bytes
 from seriatim.recorder.replay.session_source import SessionResponse
 from seriatim.schemas import CheckpointRequest, SessionCheckpoint
+
+POSITION_FEES_SCHEMA_VERSION = 8
+"""An older gateway would discard all holdings of a checkpoint that has the fees of positions."""
 
 
 class CheckpointSource(SessionResponse):
@@ -20,6 +24,7 @@ class CheckpointSource(SessionResponse):
     ) -> None:
         super().__init__(request.session, is_allowed)
         self._log, self._context, self._event = log, context, request.last_event
+        self._is_older_peer = request.acting_version < POSITION_FEES_SCHEMA_VERSION
         self._is_sent = False
 
     @property
@@ -31,7 +36,8 @@ class CheckpointSource(SessionResponse):
             return []
         checkpoint, self._is_sent = self._find(), True
         header = partial(SessionCheckpoint, last_event=checkpoint.last_event, session=self._session)
-        return chunk_bytes(checkpoint.data, rows_max, header)
+        data = without_position_fees(checkpoint.data) if self._is_older_peer else checkpoint.data
+        return chunk_bytes(data, rows_max, header)
 
     def _find(self) -> StoredCheckpoint:
         if (newest := self._from_ledger(self._event)) is not None:

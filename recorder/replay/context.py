@@ -6,6 +6,7 @@ from typing import NamedTuple
 from seriatim._core.follower import EventOutput
 from seriatim.recorder.builder.committer import Committer
 from seriatim.recorder.builder.journal_follower import JournalFollower
+from seriatim.recorder.event_log.statement_index import StatementIndex
 from seriatim.recorder.ledger import LedgerReplica
 
 
@@ -17,3 +18,4 @@ class RecorderContext(NamedTuple):
     output: EventOutput
     committer: Committer
     may_be_stale: Callable[[], bool]
+    statements: StatementIndex

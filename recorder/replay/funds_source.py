@@ -35,7 +35,10 @@ class FundsSource(Response):
         if self._is_sent or not self._barrier.is_passed():
             return []
         self._is_sent = True
-        return chunk_bytes(funds_payload(self._replica, self._owner(), self._roles), rows_max, FundsChunk)
+        return chunk_bytes(self._payload(self._owner()), rows_max, FundsChunk)
+
+    def _payload(self, owner: str | None) -> bytes:
+        return funds_payload(self._replica, owner, self._roles)
 
     def _owner(self) -> str | None:
         """The owner whose funds to send; None for all."""

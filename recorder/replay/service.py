@@ -11,8 +11,8 @@ executed, and ends all sessions once the first user appears.
 A client may send a query instead of a `FollowRequest`. `EventsRequest`, `OrdersRequest` and `CheckpointRequest` return
 a session's events, live orders or checkpoint to anyone who may log on to it. `InstrumentsRequest` returns the
 instruments to any user, and `NamedSessionsRequest` the user's own named sessions. `FixSessionsRequest` returns
-the FIX sessions that the user may log on to, and `FundsRequest` the funds that it may see. A disabled user is
-refused.
+the FIX sessions that the user may log on to, and `FundsRequest` and `StatementRequest` the funds that it may see. A
+disabled user is refused.
 """
 
 import contextlib
@@ -47,6 +47,7 @@ from seriatim.recorder.replay.owners_source import OwnersSource
 from seriatim.recorder.replay.response import Response
 from seriatim.recorder.replay.session import ReplaySession
 from seriatim.recorder.replay.session_source import SessionSource
+from seriatim.recorder.replay.statement_source import StatementSource
 from seriatim.recorder.replay.table_source import ReadBarrier, TableSource
 from seriatim.schemas import (
     Challenge,
@@ -65,6 +66,7 @@ from seriatim.schemas import (
     OrdersRequest,
     OwnersRequest,
     Roles,
+    StatementRequest,
     decode,
 )
 from seriatim.sequencer.service.admission import has_slot_for
@@ -89,6 +91,7 @@ Query = (
     | NamedSessionsRequest
     | CheckpointRequest
     | FixSessionsRequest
+    | StatementRequest
     | FundsRequest
 )
 RESPONSES_MAX_S = 0.25
@@ -299,6 +302,8 @@ class ReplayService(Closeable):
         barrier = ReadBarrier(self._config.journal, replica, self._may_be_stale, seq)
         if isinstance(request, OwnersRequest):
             return OwnersSource(replica, barrier, request, self._roles[request.user or ""])
+        if isinstance(request, StatementRequest):
+            return StatementSource(self._event_log, self._context, barrier, request, self._roles)
         if isinstance(request, FundsRequest):
             return FundsSource(replica, barrier, request, self._roles)
         table = partial(TableSource, replica, barrier)

@@ -1,7 +1,8 @@
 //! The fees in an HTTP session's checkpoint. They are part of its holdings, which older gateways skip.
 
-use crate::checkpoint::EXECUTIONS_KEPT;
+use crate::checkpoint::{EXECUTIONS_KEPT, SessionCheckpoint};
 use crate::encoding::{Decoder, Encoder};
+use engine::Recipient;
 use engine::fees::{Amount, FillFees};
 use engine::rows::EventRow;
 use messages::trade_busted_codec;
@@ -26,6 +27,60 @@ impl OrderFees {
             self.entered = self.now.units;
         }
     }
+}
+
+/// The sum of a session's fees by instrument id, without those of busted trades. `None` marks an unknown sum.
+#[derive(Default)]
+pub struct PositionFees(BTreeMap<u32, Option<Amount>>);
+
+impl PositionFees {
+    /// Derives the sums for a checkpoint without them. They are unknown unless it has all funded executions.
+    pub(crate) fn derive(checkpoint: &SessionCheckpoint, fees: &SessionFees) -> Self {
+        if checkpoint.last_evicted != 0 && fees.executions.len() >= EXECUTIONS_KEPT {
+            return Self(checkpoint.positions.iter().map(|position| (position.instrument, None)).collect());
+        }
+        let mut sums = Self::default();
+        for (it, terms) in checkpoint.executions.iter().rev().zip(fees.executions.iter().rev()) {
+            sums.add(it.instrument, terms.fee(Recipient::Owner, it.price, it.quantity), it.is_bust);
+        }
+        sums
+    }
+
+    /// Adds the fee of a fill, or subtracts that of a bust, if it was funded.
+    pub(crate) fn add(&mut self, instrument: u32, fee: Option<Amount>, is_bust: bool) {
+        let Some(fee) = fee else { return };
+        let change = Some(Amount { units: if is_bust { -fee.units } else { fee.units }, ..fee });
+        self.0.entry(instrument).and_modify(|sum| *sum = checked_sum(*sum, change)).or_insert(change);
+    }
+
+    /// Returns the sum over the ids of one instrument; `None` if it is unknown, or no trade was funded.
+    pub fn total(&self, ids: impl IntoIterator<Item = u32>) -> Option<Amount> {
+        ids.into_iter().filter_map(|id| self.0.get(&id).copied()).reduce(checked_sum)?
+    }
+
+    pub(crate) fn write(&self, out: &mut Encoder) {
+        out.count(self.0.len());
+        for (instrument, sum) in &self.0 {
+            out.unsigned(*instrument);
+            out.unsigned(sum.is_some());
+            if let Some(sum) = sum {
+                out.signed(sum.units);
+                out.unsigned(sum.decimals);
+            }
+        }
+    }
+
+    pub(crate) fn read(input: &mut Decoder) -> Option<Self> {
+        let amount = |input: &mut Decoder| Some(Amount { units: input.signed()?, decimals: input.unsigned()? });
+        let sums =
+            input.list(|input| Some((input.unsigned()?, if input.flag()? { Some(amount(input)?) } else { None })))?;
+        Some(Self(BTreeMap::from_iter(sums)))
+    }
+}
+
+/// An instrument keeps its quote asset, so both amounts have the same decimals.
+fn checked_sum(left: Option<Amount>, right: Option<Amount>) -> Option<Amount> {
+    Some(Amount { units: left?.units.checked_add(right?.units)?, ..left? })
 }
 
 /// The fees of a session's latest executions and of its live orders.

@@ -6,7 +6,7 @@
 use crate::checkpoint::SessionCheckpoint;
 use crate::cost_basis::{CostBasis, Holding};
 use crate::encoding::{Decoder, Encoder};
-use crate::fees::SessionFees;
+use crate::fees::{PositionFees, SessionFees};
 use crate::lineages::Lineages;
 use engine::command::Side;
 use engine::fees::FillFees;
@@ -20,6 +20,8 @@ use std::collections::{BTreeMap, VecDeque};
 const FORMAT: u8 = 64;
 /// Replaces it once the session has had a funded execution.
 const FORMAT_WITH_FEES: u8 = 65;
+/// Replaces that from logic version [`engine::logic::POSITION_FEES`] on.
+const FORMAT_WITH_POSITION_FEES: u8 = 66;
 
 /// Holdings by the instrument's [first id](Lineages::first_id). `None` marks a cost that has overflowed.
 pub type Totals = BTreeMap<u32, Option<Holding>>;
@@ -63,12 +65,16 @@ pub struct Holdings {
     pub busts: BTreeMap<u64, Vec<Bust>>,
     /// The fees that a gateway starts from. Only the ledger updates them.
     pub fees: SessionFees,
+    /// The fees of all trades.
+    pub position_fees: PositionFees,
+    /// True if the encoding includes them. Release 0.4.0 cannot read it then.
+    pub(crate) stores_position_fees: bool,
 }
 
 impl Holdings {
     /// Returns the holdings in a checkpoint, or derives them if an earlier release wrote it.
     pub fn resume(checkpoint: &SessionCheckpoint) -> Self {
-        if let Some(holdings) = Self::decode(&checkpoint.gateway) {
+        if let Some(holdings) = Self::decode(checkpoint) {
             return holdings;
         }
         if checkpoint.last_evicted != 0 {
@@ -91,6 +97,7 @@ impl Holdings {
             let bust = Bust { seq: event.seq, price: event.price, quantity: event.quantity, fees: event.fees() };
             self.busts.entry(event.order_id).or_default().push(bust);
         }
+        self.position_fees.add(event.instrument, event.fee(), is_bust);
         self.add(fill, is_bust);
     }
 
@@ -141,10 +148,14 @@ impl Holdings {
     /// Encodes the holdings. [`Holdings::settle`] must have been called with all of their instruments.
     pub fn encode(&self) -> Vec<u8> {
         let has_fees = !self.fees.is_empty();
-        let mut bytes = vec![if has_fees { FORMAT_WITH_FEES } else { FORMAT }];
+        let funded_format = if self.stores_position_fees { FORMAT_WITH_POSITION_FEES } else { FORMAT_WITH_FEES };
+        let mut bytes = vec![if has_fees { funded_format } else { FORMAT }];
         let out = &mut Encoder(&mut bytes);
         if has_fees {
             self.fees.write(out);
+            if self.stores_position_fees {
+                self.position_fees.write(out);
+            }
         }
         out.count(self.settled.len());
         for (first_id, holding) in &self.settled {
@@ -172,14 +183,29 @@ impl Holdings {
         bytes
     }
 
-    pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
-        let (format, bytes) = bytes.split_first().filter(|(format, _)| [FORMAT, FORMAT_WITH_FEES].contains(format))?;
-        let (input, has_fees) = (&mut Decoder(bytes), *format == FORMAT_WITH_FEES);
+    /// Returns an encoded checkpoint as release 0.4.0 reads it; `None` if it needs no change.
+    pub fn without_position_fees(checkpoint: &[u8]) -> Option<Vec<u8>> {
+        let checkpoint = SessionCheckpoint::decode(checkpoint)?;
+        let holdings = Self::decode(&checkpoint).filter(|holdings| holdings.stores_position_fees)?;
+        let gateway = Self { stores_position_fees: false, ..holdings }.encode();
+        Some(SessionCheckpoint { gateway, ..checkpoint }.encode())
+    }
+
+    pub(crate) fn decode(checkpoint: &SessionCheckpoint) -> Option<Self> {
+        let (format @ FORMAT..=FORMAT_WITH_POSITION_FEES, bytes) = checkpoint.gateway.split_first()? else {
+            return None;
+        };
+        let (input, has_fees) = (&mut Decoder(bytes), *format >= FORMAT_WITH_FEES);
         let fees = if has_fees { SessionFees::read(input)? } else { SessionFees::default() };
+        let stores_position_fees = *format == FORMAT_WITH_POSITION_FEES;
+        let position_fees =
+            if stores_position_fees { PositionFees::read(input)? } else { PositionFees::derive(checkpoint, &fees) };
         let settled = input
             .list(|input| Some((input.unsigned()?, if input.flag()? { Some(Holding::read(input)?) } else { None })))?;
-        let (mut holdings, mut trade_id) =
-            (Self { settled: Totals::from_iter(settled), fees, ..Self::default() }, 0_u64);
+        let (mut holdings, mut trade_id) = (
+            Self { settled: Totals::from_iter(settled), fees, position_fees, stores_position_fees, ..Self::default() },
+            0_u64,
+        );
         for _ in 0..input.unsigned::<usize>()? {
             trade_id = trade_id.checked_add(input.unsigned()?)?;
             let (instrument, lots, price) = (input.unsigned()?, input.signed()?, input.signed()?);

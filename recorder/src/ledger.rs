@@ -11,6 +11,7 @@ use engine::Recipient;
 use engine::command::Side;
 use engine::index::Secret;
 use engine::limits::TRADES_KEPT;
+use engine::logic::POSITION_FEES;
 use engine::order_state::trade_id;
 use engine::rows::EventRow;
 use messages::filled_codec;
@@ -140,6 +141,7 @@ impl<G: GatewayState> Ledger<G> {
         if let SessionLedger { named: Some(named), orders, .. } = &mut self.sessions[slot] {
             let holdings = named.holdings();
             holdings.fees.apply(event, || Some(orders.find(event.order_id)?.1.seq));
+            holdings.stores_position_fees = replica.logic_version() >= POSITION_FEES;
             holdings.apply(event);
             holdings.settle(&self.lineages);
         }

@@ -15,3 +15,4 @@ pub mod lineages;
 pub mod order_encoding;
 mod order_table;
 mod session;
+pub mod statements;

@@ -48,6 +48,7 @@ impl<G: GatewayState> SessionLedger<G> {
     pub fn new(id: u32, checkpoint: SessionCheckpoint, is_named: bool, secret: Secret) -> Self {
         let SessionCheckpoint { last_event, seq, time_ns, epoch, is_partial, last_cl_ord_id, last_evicted, .. } =
             checkpoint;
+        let holdings = Holdings::decode(&checkpoint);
         let named = is_named.then(|| NamedState {
             last_event,
             stamp: Stamp { seq, time_ns, epoch },
@@ -55,7 +56,7 @@ impl<G: GatewayState> SessionLedger<G> {
             last_cl_ord_id,
             executions: checkpoint.executions.into(),
             costs: checkpoint.costs,
-            holdings: Holdings::decode(&checkpoint.gateway),
+            holdings,
             last_evicted,
             gateway: Some(&checkpoint.gateway)
                 .filter(|bytes| !bytes.is_empty())

@@ -8,9 +8,10 @@ from typing import Any
 import pytest
 
 from seriatim.venue.supervisor.driver import fresh_aeron_dir
-from tests.cluster.hosts import Host, Hosts
+from tests.cluster.hosts import Host, Hosts, request
 from tests.command_line import output_of
 from tests.tools.test_venue_file_funds import EXAMPLE, NO_USER_RATES
+from tests.waiting import wait_for
 
 pytestmark = [pytest.mark.system, pytest.mark.timeout(600)]
 
@@ -33,6 +34,10 @@ def test_hosts_apply_only_their_edits_and_a_transfer_is_repeated_at_a_new_leader
         [instrument] = shown["instruments"]
         return instrument["id"], instrument["taker_fee"], len(shown["fees"])
 
+    def statement(host: Host, query: str) -> Any:
+        status, page = request(host.ports["http"], f"/statement?{query}", hosts.api_key)
+        return status == 200 and page
+
     monkeypatch.setenv("AERON_DIR", fresh_aeron_dir())
     output_of("keygen", tmp_path / "alice.key")
     with Hosts(tmp_path) as hosts:
@@ -52,8 +57,13 @@ def test_hosts_apply_only_their_edits_and_a_transfer_is_repeated_at_a_new_leader
         hosts.join()
         leader, deposit = hosts.await_voters(3)["leader"], "deposit key:admin 5 BTC --source chain --number 1"
         assert as_bank(first, deposit)["repeat"] is False
-        next(host for host in hosts.all if host.id == leader).kill()
+        as_bank(first, "deposit key:admin 2 BTC --source chain --number 2")
+        leading = next(host for host in hosts.all if host.id == leader)
+        newest = wait_for(lambda: statement(leading, "limit=1"))
+        leading.kill()
         survivor = next(host for host in hosts.all if host.is_running)
         assert json.loads(survivor.run("admin", "funds", *deposit.split(), "--json", "--timeout=60"))["repeat"] is True
         [balance] = as_bank(survivor, "show key:admin")["balances"]
-        assert (balance["owner"], Decimal(balance["total"])) == ("key:admin", 5)
+        assert (balance["owner"], Decimal(balance["total"])) == ("key:admin", 7)
+        older = wait_for(lambda: statement(survivor, f"page={newest['next_page']}"))
+        assert [Decimal(each["postings"][0]["total"]) for each in newest["entries"] + older["entries"]] == [7, 5]

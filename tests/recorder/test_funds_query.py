@@ -14,6 +14,7 @@ from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim.auth.users import User
 from seriatim.client import AsyncClient, Client, Link, _funds, administer
 from seriatim.client._funds import query_funds
+from seriatim.client._statement import query_statement
 from seriatim.config import IPC, ClientConfig, NodeConfig, RecorderConfig
 from seriatim.engine import Asset, Balance, Deposit, Funds, SetFees, Withdraw, tenant_owner
 from seriatim.errors import Disconnected, FollowRefused, NoRecorder
@@ -65,6 +66,10 @@ def test_a_trader_sees_only_its_own_funds(venue: ClientConfig):
         with pytest.raises(FollowRefused) as refused:
             query_funds(config, asks_node=False, **other)
         assert refused.value.reason is FollowEnd.NOT_ALLOWED
+    assert [entry.number for entry in query_statement(config).entries] == [1 + OWNERS.index("ann")]
+    assert query_statement(config, tenant="firm").entries == []
+    with pytest.raises(FollowRefused):
+        query_statement(config, on_behalf_of="bob")
 
 
 @pytest.mark.system

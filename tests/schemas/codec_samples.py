@@ -396,6 +396,16 @@ SAMPLES: list[Message] = [
         tenant=NAME,
         all_owners=bus.Boolean.TRUE,
     ),
+    bus.StatementRequest(
+        correlation_id=99,
+        from_seq=5,
+        from_index=2,
+        entries_max=9,
+        proof=HASH,
+        user="bank",
+        on_behalf_of="desk",
+        tenant=NAME,
+    ),
     bus.FundsChunk(bytes_left=3, crc=7),
 ]
 

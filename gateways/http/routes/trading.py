@@ -161,7 +161,7 @@ class TradingRoutes:
         return JsonResponse(settled)
 
     async def positions(self, request: Request) -> Response:
-        """List your net position, average price and realized profit in each instrument that you have traded."""
+        """List your net position, average price, realized profit and fees in each instrument that you have traded."""
         view = await self._read(request)
         if not view.orders.is_partial:
             return JsonResponse(positions_of(await self._venue.instruments.with_terms(view.orders.positions)))

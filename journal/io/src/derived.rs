@@ -14,6 +14,8 @@ pub type Entry = (Vec<u8>, Vec<u8>);
 
 const RECORD: u8 = b'r';
 const CHECKSUMS: u8 = b'z';
+const STATEMENTS: u8 = b'{';
+const STATEMENT_HEADS: u8 = b'|';
 const SEQ_BYTES: usize = size_of::<u64>();
 /// The part of a value that its checksum entry covers. In a record, it ends with the first seq.
 const HEAD_BYTES: usize = 24;
@@ -103,7 +105,9 @@ impl DerivedSegment<'_> {
     fn is_valid(&self, node: &Node) -> io::Result<bool> {
         let (key, head) = (node.key(), self.0.tree.head(node.value(), HEAD_BYTES)?);
         let Some((seq, _)) = subject(key, &head) else {
-            return Ok(key.first() > Some(&CHECKSUMS)); // left to later releases
+            // Higher kinds are left to later releases, unless one of the last entries has a damaged first byte.
+            let was = |kind: u8| self.has_checksum(&[&[kind], &key[1..]].concat(), &head);
+            return Ok(key.first() > Some(&STATEMENT_HEADS) && !was(STATEMENTS)? && !was(STATEMENT_HEADS)?);
         };
         Ok(match key[0] {
             RECORD => head.ends_with(&u64::from_be_bytes(seq).to_le_bytes()),
@@ -139,7 +143,9 @@ impl DerivedSegment<'_> {
 fn subject(key: &[u8], value: &[u8]) -> Option<([u8; SEQ_BYTES], u32)> {
     let (kind, rest) = key.split_first()?;
     match (*kind, rest.len()) {
-        (RECORD | b'u' | b'v' | b'w' | b'y', 8) | (CHECKSUMS, 9) => Some((*rest.first_chunk()?, 0)),
+        (RECORD | b'u' | b'v' | b'w' | b'y' | STATEMENT_HEADS, 8) | (CHECKSUMS, 9) | (STATEMENTS, 12) => {
+            Some((*rest.first_chunk()?, 0))
+        }
         (b's' | b't' | b'x', 12) => Some((*value.first_chunk()?, u32::from_be_bytes(*rest.first_chunk()?))),
         _ => None,
     }

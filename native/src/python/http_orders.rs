@@ -76,7 +76,8 @@ fn to_problem((status, code, message): ProblemFields) -> Problem {
 type SizeFields = (i64, i8);
 
 /// A position; see `NativePosition` in `gateways/http/positions.py`.
-type PositionFields = (Vec<u8>, bool, Vec<([SizeFields; 2], i64)>, Option<([SizeFields; 2], [i128; 3])>);
+type PositionFields =
+    (Vec<u8>, bool, Vec<([SizeFields; 2], i64)>, Option<([SizeFields; 2], [i128; 3])>, Option<String>);
 
 /// The instrument listings, and the response to each reject.
 #[derive(Default)]
@@ -365,7 +366,8 @@ impl OrderTracker {
 
     fn positions(&self, py: Python<'_>) -> PyResult<Option<Vec<PositionFields>>> {
         self.read(py, |orders, listings| {
-            let (totals, unlinked) = (orders.holdings.totals(listings.lineages()), listings.lineages().unlinked());
+            let totals = orders.holdings.totals(listings.lineages()).cloned();
+            let (totals, unlinked) = (totals.as_ref(), listings.lineages().unlinked());
             if (totals.is_none() && unlinked.is_empty()) || orders.positions.keys().any(|id| unlinked.contains(id)) {
                 return None;
             }
@@ -373,12 +375,14 @@ impl OrderTracker {
             let mut lots_held = BTreeMap::<u32, Vec<_>>::new();
             for (&id, &lots) in &orders.positions {
                 let sizes = listings.terms(id).map(|terms| [terms.tick_size, terms.lot_size])?;
-                lots_held.entry(listings.lineages().first_id(id)).or_default().push((fields(sizes), lots));
+                lots_held.entry(listings.lineages().first_id(id)).or_default().push((id, (fields(sizes), lots)));
             }
-            let position = |(first_id, lots)| {
+            let position = |(first_id, traded): (u32, Vec<_>)| {
+                let (ids, lots): (Vec<u32>, Vec<_>) = traded.into_iter().unzip();
+                let fees = orders.holdings.position_fees.total(ids).map(|sum| sum.to_string());
                 let (current, holding) = (listings.current(first_id), totals.and_then(|all| *all.get(&first_id)?));
                 let holding = holding.map(|it| (fields(it.sizes), [it.basis.lots, it.basis.cost, it.basis.paid]));
-                Some((listings.terms(current)?.symbol.to_vec(), listings.is_retired(current), lots, holding))
+                Some((listings.terms(current)?.symbol.to_vec(), listings.is_retired(current), lots, holding, fees))
             };
             lots_held.into_iter().map(position).collect()
         })

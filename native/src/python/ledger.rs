@@ -218,4 +218,9 @@ pub mod ledger {
 
     #[pymodule_export]
     const SNAPSHOT_LOGIC_VERSION_MIN: u32 = engine::logic::GENERATIONS;
+
+    #[pyo3::pyfunction]
+    fn without_position_fees(checkpoint: Vec<u8>) -> Vec<u8> {
+        recorder::holdings::Holdings::without_position_fees(&checkpoint).unwrap_or(checkpoint)
+    }
 }

@@ -37,6 +37,7 @@ mod route;
 mod seal;
 mod settings;
 mod simulator;
+mod statements;
 mod tables;
 mod tls;
 pub mod waiter;
@@ -108,6 +109,8 @@ mod seriatim_core {
     use super::settings::settings;
     #[pymodule_export]
     use super::simulator::simulator;
+    #[pymodule_export]
+    use super::statements::statements;
     #[pymodule_export]
     use super::tables::tables;
     #[pymodule_export]

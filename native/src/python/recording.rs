@@ -102,6 +102,11 @@ pub mod recording {
     use super::RecordingHandle;
 
     #[pyfunction]
+    fn has_funds(py: Python<'_>, replica: &ReplicaHandle) -> PyResult<bool> {
+        replica.call(py, |replica| Ok(replica.engine().has_funds()))
+    }
+
+    #[pyfunction]
     fn funds_checkpoint(py: Python<'_>, replica: &ReplicaHandle) -> PyResult<String> {
         replica.call(py, |replica| Ok(dataset::funds_changes::checkpoint(replica)))
     }

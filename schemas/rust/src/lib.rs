@@ -156,6 +156,7 @@ pub mod side;
 pub mod snapshot_packet_codec;
 pub mod state_query_codec;
 pub mod state_report_codec;
+pub mod statement_request_codec;
 pub mod statistics_codec;
 pub mod tick_codec;
 pub mod time_in_force;

@@ -108,7 +108,9 @@ class OrderTracker:
     def executions(self, after: _Point) -> bytes | None: ...
     def positions(
         self,
-    ) -> list[tuple[bytes, bool, list[tuple[list[_Size], int]], tuple[list[_Size], list[int]] | None]] | None: ...
+    ) -> (
+        list[tuple[bytes, bool, list[tuple[list[_Size], int]], tuple[list[_Size], list[int]] | None, str | None]] | None
+    ): ...
     @property
     def is_partial(self) -> bool:
         """True if the venue has lost the session's first trades."""

@@ -6,10 +6,13 @@ from typing_extensions import Buffer
 
 from seriatim._core.replica import Replica
 
-__all__ = ["SNAPSHOT_LOGIC_VERSION_MIN", "Ledger"]
+__all__ = ["SNAPSHOT_LOGIC_VERSION_MIN", "Ledger", "without_position_fees"]
 
 SNAPSHOT_LOGIC_VERSION_MIN: int
 """The first logic version whose snapshots hold the ledger."""
+
+def without_position_fees(checkpoint: bytes) -> bytes:
+    """A session's checkpoint as release 0.4.0 reads it."""
 
 @final
 class Ledger:

@@ -7,7 +7,7 @@ from typing_extensions import Buffer
 from seriatim._core.ledger import Ledger
 from seriatim._core.replica import Replica
 
-__all__ = ["Recording", "answered_commands", "funds_changes", "funds_checkpoint", "session_events"]
+__all__ = ["Recording", "answered_commands", "funds_changes", "funds_checkpoint", "has_funds", "session_events"]
 
 @final
 class Recording:
@@ -26,6 +26,7 @@ class Recording:
 
     def hash_at(self, seq: int) -> int | None: ...
 
+def has_funds(replica: Replica) -> bool: ...
 def funds_checkpoint(replica: Replica) -> str:
     """A replica's funds in the format of the event log."""
 

@@ -13,6 +13,7 @@ from seriatim.schemas import (
     NamedSessionsRequest,
     OrdersRequest,
     OwnersRequest,
+    StatementRequest,
 )
 
 Request = (
@@ -24,6 +25,7 @@ Request = (
     | NamedSessionsRequest
     | CheckpointRequest
     | FixSessionsRequest
+    | StatementRequest
     | FundsRequest
 )
 

@@ -3,6 +3,7 @@
 import json
 from collections.abc import Iterator
 from decimal import Decimal
+from fractions import Fraction
 from typing import Any
 
 import pytest
@@ -16,9 +17,14 @@ from seriatim.engine import (
     Deposit,
     FundedInstrument,
     Instrument,
+    NewOrder,
     SetFees,
+    SettleWithdrawal,
     SetUserStatus,
+    Side,
+    Transfer,
     UserAction,
+    Withdraw,
     tenant_owner,
 )
 from seriatim.gateways.fix.funds_warnings import INHERITED
@@ -96,6 +102,7 @@ def test_a_trade_and_its_bust_show_in_the_balances_and_in_every_fee(exchange: Ex
             assert [it["fee"] for it in get(exchange, "/history/executions", who)["executions"]] == fees
             with open_socket(web.port, "/stream?after=0", who) as stream:
                 assert [it["fee"] for it in json.loads(stream.recv(TIMEOUT_S))["executions"]] == fees
+        assert [get(exchange, "/positions", who)[0]["fees"] for who in ("alice", "bob")] == ["0.1", "0.2"]
         assert get(exchange, path)["fee"] == get(exchange, "/history/orders")["orders"][0]["fee"] == "0.1"
 
 
@@ -105,7 +112,7 @@ def test_a_read_takes_no_session_over_and_refuses_a_disabled_user(exchange: Exch
             assert "ETH" in wallets(exchange, "viewer")
         assert elsewhere.call(CancelOrder(99)).columns()["kind"].tolist() == ["REJECTED"]
     exchange.execute(SetUserStatus(UserAction.DISABLE, "firm"))
-    assert exchange.web.request("GET", "/balances", who="viewer").status == 403
+    assert {exchange.web.request("GET", path, who="viewer").status for path in ("/balances", "/statement")} == {403}
     exchange.execute(SetUserStatus(UserAction.ENABLE, "firm"))
 
 
@@ -138,3 +145,36 @@ def test_the_fix_gateway_reports_funds_that_a_reload_strands_or_hands_over(excha
     exchange.fix_gateway.log.clear()
     configure(exchange, "fix", '[client.ANN]\nuser = "firm"\n', restarts=True)
     wait_for(lambda: has_logged(exchange.fix_gateway, STRANDED))
+
+
+def test_a_statement_has_the_owners_postings_from_every_session(exchange: Exchange):
+    for command in (
+        Deposit("wire", 1, "firm", "USD", 500, account=9),
+        Transfer("wire", 2, "firm", ALICE, "USD", 20, 9),
+        Withdraw("wire", 3, "firm", "USD", 30, account=9),
+        Withdraw("wire", 4, "firm", "USD", "0.5", account=9),
+    ):
+        exchange.execute(command)
+    assert get(exchange, "/balances", "viewer")[-1]["withdrawing"] == "30.50"
+    exchange.execute(SettleWithdrawal("wire", 5, 3, paid=True))
+    exchange.web.order("sell", 1, "200", who="bob", account=7, instrument="ETH/USD")
+    with Client(exchange.client("firm").config) as native:
+        native.call(NewOrder(1, 3, Side.BUY, 1, 20_000, account=9))
+    trade, payout, transfer = get(exchange, "/statement?limit=3", "viewer")["entries"]
+    execution = wait_for(lambda: [it for it in get(exchange, "/executions", "bob") if it["price"] == "200.00"])[0]
+    assert all(trade[name] == execution[name] for name in ("instrument", "trade_id", "time"))
+    assert {"kind": "fee", "account": 9, "asset": "USD", "amount": "-0.40", "total": "249.60"} in trade["postings"]
+    assert (payout["source"], payout["number"], len(transfer["postings"])) == ("wire", 3, 1)
+    for who in ("alice", "viewer"):
+        totals = {(it["account"], it["asset"]): Fraction(it["total"]) for it in get(exchange, "/balances", who)}
+        pages = [get(exchange, "/statement?limit=2", who)]
+        while token := pages[-1]["next_page"]:
+            pages.append(get(exchange, f"/statement?limit=2&page={token}", who))
+        for it in (it for page in pages for entry in page["entries"] for it in reversed(entry["postings"])):
+            assert totals[it["account"], it["asset"]] == Fraction(it["total"])
+            totals[it["account"], it["asset"]] -= Fraction(it["amount"])
+        assert not any(totals.values())
+    others = get(exchange, "/statement?limit=3", "viewer")["next_page"]
+    assert get(exchange, f"/statement?page={others}")["entries"] == get(exchange, "/statement")["entries"][1:]
+    for query, status in ((f"page=9{others}", 409), ("page=1.0.0", 422), ("limit=0", 422), ("owner=firm", 422)):
+        assert exchange.web.request("GET", f"/statement?{query}").status == status

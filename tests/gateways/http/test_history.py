@@ -104,6 +104,7 @@ def test_a_client_that_is_ahead_of_a_restore_is_refused_and_can_continue(venue: 
     assert get(web, f"/orders/{lost['order_id']}").status == 404
     assert get(web, "/outcomes/1").body["error"] == "history_changed"
     assert get(web, f"/history/orders?page={lost_page}").body["error"] == "history_changed"
+    assert get(web, f"/statement?page={lost_page.split('.')[0]}.1.0").body["error"] == "history_changed"
     assert history(web, "executions") == [retried, kept]
     later = trade(web, "few")  # this session has lost nothing, and was resumed
     for is_replayed in (False, True):

@@ -53,6 +53,10 @@ pub fn funds() -> Vec<Vector> {
             correlation_id: 99, session: 9, proof: &HASH, user: BANK, on_behalf_of: DESK, tenant: &NAME,
             all_owners: Boolean::True,
         }),
+        vector!(statement_request_codec::StatementRequest, StatementRequestEncoder, StatementRequestDecoder, {
+            correlation_id: 99, from_seq: 5, from_index: 2, entries_max: 9, proof: &HASH, user: BANK,
+            on_behalf_of: DESK, tenant: &NAME,
+        }),
         vector!(funds_chunk_codec::FundsChunk, FundsChunkEncoder, FundsChunkDecoder, { bytes_left: 3, crc: 7 }),
     ]
 }
