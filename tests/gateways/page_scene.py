@@ -1,6 +1,7 @@
 """A market with realistically long numbers for the web page: BTC/USD at 67,000 with eight-decimal lots, next to OAK.
 
-`python -m tests.gateways.page_scene FOLDER` saves desktop and phone screenshots, before and during a halt.
+`python -m tests.gateways.page_scene FOLDER` saves desktop and phone screenshots, before and during a halt, and of a
+funded venue with a very cheap coin.
 """
 
 import math
@@ -14,12 +15,13 @@ from pathlib import Path
 from typing import Any
 
 from seriatim import administer
-from seriatim.engine import Instrument, SetHalt
+from seriatim.engine import Asset, Deposit, FundedInstrument, Instrument, SetHalt, Withdraw, tenant_owner
 from tests.gateways.browser import Browser
 from tests.gateways.http_venue import KEYS
 from tests.gateways.market_venue import MarketVenue, market
 
 BITCOIN = Instrument(2, "BTC/USD", Decimal("0.01"), Decimal("0.00000001"))
+SHIBA = Instrument(3, "SHIB/USD", Decimal("1e-10"), Decimal(1))
 SCREENS = {"desktop": (1440, 860), "laptop": (1240, 760), "phone": (390, 844)}
 
 
@@ -32,6 +34,34 @@ def bitcoin_market(folder: Path) -> Iterator[MarketVenue]:
             quantity = Decimal(level * 7_654_321 * level % 1_300_000_000 + 1) / 10**8
             for side, price in (("buy", 67_000 - level * Decimal("2.5")), ("sell", 67_000 + level * Decimal("2.5"))):
                 place(venue, side, f"{quantity:f}", str(price), who="bob")
+        venue.wait_until_published()
+        yield venue
+
+
+@contextmanager
+def coin_market(folder: Path) -> Iterator[MarketVenue]:
+    """A funded venue in which alice has sold deposited BTC, traded SHIB, and asked for a withdrawal."""
+    alice, bob = tenant_owner("http alice"), tenant_owner("http bob")
+    deposits = (alice, "USD", 100_000), (alice, "BTC", 2), (bob, "USD", 10**6), (bob, "SHIB", 10**11)
+    with market(folder) as venue:
+        for command in (
+            *map(Asset, ("BTC", "SHIB", "USD"), (8, 18, 10)),
+            FundedInstrument(BITCOIN, "BTC", "USD", "0.001", "0.002"),
+            FundedInstrument(SHIBA, "SHIB", "USD", "0.001", "0.002"),
+            *(Deposit("bank", number, *deposit) for number, deposit in enumerate(deposits, 1)),
+            Withdraw("bank", 5, alice, "USD", 2_500),
+        ):
+            run_operator_command(venue, command)
+        for symbol, sides, quantity, price in (
+            ("BTC/USD", ("buy", "sell"), "0.25", "67000"),
+            ("SHIB/USD", ("sell", "buy"), "100000000", "0.00001234"),
+            ("SHIB/USD", ("buy", "sell"), "40000000", "0.0000123474"),
+        ):
+            for side, who in zip(sides, ("bob", "alice"), strict=True):
+                place(venue, side, quantity, price, who, instrument=symbol)
+        for level in range(1, 9):
+            for side, who, ticks in (("buy", "alice", 123_474 - 7 * level), ("sell", "bob", 123_474 + 7 * level)):
+                place(venue, side, str(level * 76_543_210), f"{ticks * SHIBA.tick_size:f}", who, instrument="SHIB/USD")
         venue.wait_until_published()
         yield venue
 
@@ -68,6 +98,12 @@ def open_page(browser: Browser, venue: MarketVenue, who: str = "alice") -> None:
     browser.write("#key", KEYS[who])
     browser.press("Enter", 13, "\r")
     browser.until("document.querySelector('#book .asks').innerText.includes('67,0')")
+
+
+def select(browser: Browser, symbol: str) -> None:
+    """Select an instrument."""
+    browser.until("document.querySelector('#instrument').value")
+    browser.run(f"(it => (it.value = {symbol!r}, it.onchange()))(document.querySelector('#instrument'))")
 
 
 def resize(browser: Browser, width: int, height: int) -> None:
@@ -146,5 +182,29 @@ def main(folder: Path) -> None:
         take_screenshots(browser, folder, "-venue")
 
 
+def show_coins(folder: Path) -> None:
+    """Take the screenshots of the funded venue."""
+    with (
+        tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as work,
+        coin_market(Path(work)) as venue,
+        Browser(Path(work, "profile")) as browser,
+    ):
+        browser.open(f"http://127.0.0.1:{venue.web.port}/")
+        browser.write("#key", KEYS["alice"])
+        browser.press("Enter", 13, "\r")
+        select(browser, "SHIB/USD")
+        browser.until("document.querySelector('#bar').innerText && document.querySelector('#balances td') !== null")
+        browser.write("[name=price]", "0.0000123474")
+        browser.write("[name=quantity]", "25000000")
+        take_screenshots(browser, folder, "-coins")
+        for panel in ("positions", "balances"):
+            browser.run(f"document.querySelector('#{panel}').scrollIntoView()")
+            browser.screenshot(folder / f"phone-{panel}-coins.png")
+        browser.click("#to-statement")
+        browser.until("document.querySelector('#history td') !== null")
+        take_screenshots(browser, folder, "-statement")
+
+
 if __name__ == "__main__":
     main(Path(sys.argv[1]))
+    show_coins(Path(sys.argv[1]))

@@ -1,9 +1,8 @@
 // The user's orders, executions and positions, from the gateway's private stream.
 
 import { markBusted } from "./busts.js";
-import { multiply, rounded, subtract } from "./decimal.js";
 import { cells, requestRedraw, find, make, Rows, write } from "./dom.js";
-import { decimalPlaces, grouped, sideOf, timeOf } from "./format.js";
+import { amountText, grouped, quantityText, sideOf, timeOf } from "./format.js";
 import { Stream } from "./gateway.js";
 import { conditions, IN_FORCE } from "./terms.js";
 
@@ -113,8 +112,8 @@ export class Orders {
       [order.instrument, ""],
       [sideOf(order), "side"],
       [`${price ? grouped(price) : "market"}${stop ? `\nstop ${grouped(stop)}` : ""}`, "numeric terms"],
-      [grouped(order.left), "numeric"],
-      [grouped(order.filled), "numeric wide"],
+      [quantityText(order.left), "numeric"],
+      [quantityText(order.filled), "numeric wide"],
       [IN_FORCE[order.time_in_force], "wide"],
       [timeOf(order.time), "numeric wide"],
     );
@@ -145,10 +144,9 @@ export class Orders {
   }
 }
 
-/** The panels with executions and positions. */
-export class Holdings {
-  constructor(account, tickers) {
-    this.tickers = tickers;
+/** The panel with executions. */
+export class Executions {
+  constructor(account) {
     this.account = account;
     this.executions = new Rows(
       find("#executions tbody"),
@@ -161,39 +159,19 @@ export class Holdings {
           [execution.instrument, ""],
           [sideOf(execution), "side"],
           [grouped(execution.price), "numeric"],
-          [grouped(execution.quantity), "numeric"],
-          [grouped(execution.fee ?? ""), "numeric funds"],
+          [quantityText(execution.quantity), "numeric"],
+          [amountText(execution.fee ?? ""), "numeric funds"],
           [String(execution.order_id), "numeric wide"],
           [timeOf(execution.time), "numeric"],
         );
       },
     );
-    this.positions = new Rows(
-      find("#positions tbody"),
-      (position) => position.index, // a delisted instrument may share its symbol with a later one
-      (row, position) => this.#fillPosition(row, position),
-    );
-  }
-
-  #fillPosition(row, { instrument, quantity, cost, average_price: average, realized_profit: realized, delisted }) {
-    const last = !delisted && this.tickers.bySymbol.get(instrument)?.last;
-    const unrealized = last && average && subtract(multiply(quantity, last), cost);
-    const digits = Math.max(decimalPlaces(last || average || realized || ""), 2);
-    const amounts = [average, unrealized, realized].map((value) => (value ? grouped(rounded(value, digits)) : "–"));
-    const name = delisted ? `${instrument} (delisted)` : instrument;
-    cells(row, [name, ""], ...[grouped(quantity), ...amounts].map((text) => [text, "numeric"]));
-    [unrealized, realized].forEach((profit, index) => {
-      row.cells[3 + index].className = `numeric ${profit > 0 ? "gain" : profit < 0 ? "loss" : ""}`;
-    });
   }
 
   draw() {
-    const { executions, positions } = this.account;
+    const { executions } = this.account;
     find("#restored").hidden = !this.account.wasRestored;
     this.executions.show(executions);
-    this.positions.show(positions?.map((each, index) => ({ ...each, index })) ?? []);
     find("#executions .empty").hidden = executions.length > 0;
-    find("#positions .empty").hidden = positions?.length > 0;
-    write(find("#positions .empty"), positions ? "None" : "Unknown");
   }
 }

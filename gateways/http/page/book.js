@@ -2,7 +2,7 @@
 
 import { add, subtract } from "./decimal.js";
 import { find, make, write } from "./dom.js";
-import { grouped } from "./format.js";
+import { commonPlaces, grouped, quantityText } from "./format.js";
 
 const ROWS = 25;
 const COLUMNS = ["price", "quantity", "total"];
@@ -23,7 +23,7 @@ class Ladder {
   }
 
   /** `max` is the cumulative quantity at which a depth bar fills its row; `own` has the prices of the user's orders. */
-  draw(levels, max, own) {
+  draw(levels, max, own, places) {
     let total = "0";
     this.rows.forEach((row, index) => {
       const level = levels[index];
@@ -33,8 +33,8 @@ class Ladder {
       total = add(total, quantity);
       row.price = price;
       write(row.children[0], grouped(price));
-      write(row.children[1], grouped(quantity));
-      write(row.children[2], grouped(total));
+      write(row.children[1], quantityText(quantity, places));
+      write(row.children[2], quantityText(total, places));
       row.classList.toggle("own", own.has(price));
       const width = `${Math.round((100 * Number(total)) / max)}% 100%`;
       if (row.width !== width) row.style.backgroundSize = row.width = width;
@@ -57,6 +57,7 @@ export class Book {
   /** Forgets the column widths of the previous instrument. */
   clear() {
     this.widths = COLUMNS.map(() => 0);
+    this.places = 0;
   }
 
   /** Sets a CSS variable to each column's longest text length. Widths only grow, to avoid layout jitter. */
@@ -74,8 +75,10 @@ export class Book {
     const { asks, bids, instrument } = this.market;
     const sums = [asks, bids].map(({ levels }) => levels.reduce((sum, [, quantity]) => sum + Number(quantity), 0));
     const own = this.account.prices(instrument.symbol);
-    this.asks.draw(asks.levels, Math.max(...sums), own.sell);
-    this.bids.draw(bids.levels, Math.max(...sums), own.buy);
+    const quantities = [...asks.levels, ...bids.levels].map(([, quantity]) => quantity);
+    this.places = Math.max(this.places, commonPlaces(quantities)); // like the widths, they only grow
+    this.asks.draw(asks.levels, Math.max(...sums), own.sell, this.places);
+    this.bids.draw(bids.levels, Math.max(...sums), own.buy, this.places);
     this.#fitColumns();
     write(this.spread, this.#spreadText());
   }
@@ -85,7 +88,7 @@ export class Book {
     const [ask, bid] = [asks.levels[0], bids.levels[0]];
     if (phase === "unknown") return "No market data at the moment";
     if (statistics.auction_price) {
-      return `Auction: ${grouped(statistics.auction_quantity)} at ${grouped(statistics.auction_price)}`;
+      return `Auction: ${quantityText(statistics.auction_quantity)} at ${grouped(statistics.auction_price)}`;
     }
     if (ask && bid) return `Spread ${grouped(subtract(ask[0], bid[0]))}`;
     if (ask || bid) return ask ? "No bids" : "No asks";

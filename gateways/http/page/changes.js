@@ -1,6 +1,6 @@
 // Changing and cancelling live orders.
 
-import { normalized } from "./decimal.js";
+import { normalized, trimmed } from "./decimal.js";
 import { find, write } from "./dom.js";
 import { grouped, sentence } from "./format.js";
 import { conditions, summary, notionalText } from "./terms.js";
@@ -39,7 +39,7 @@ export class Changes {
     const { price, quantity } = this.form.elements;
     this.#order = order;
     price.value = order.price ?? order.stop_price ?? "";
-    quantity.value = order.quantity;
+    quantity.value = trimmed(order.quantity, 0);
     write(find("#change-price"), order.price ? "Price" : "Stop price");
     write(find("#change-title"), `Change order ${order.id}`);
     const terms = [summary({ ...order, price: order.price ?? undefined }), conditions(order)];

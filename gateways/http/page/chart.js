@@ -1,12 +1,13 @@
 // The price chart: candlesticks, with volume bars below.
 
 import { Bars } from "./bars.js";
-import { Canvas, GUTTER, TIME_AXIS_HEIGHT, axisTicks } from "./canvas.js";
+import { Canvas, LABEL_PADDING, TIME_AXIS_HEIGHT, axisTicks } from "./canvas.js";
 import { requestRedraw, find, write } from "./dom.js";
 import { abbreviated, dateOf, decimalPlaces, grouped, timeOf } from "./format.js";
 
 const BAR_WIDTH = 7;
 const VOLUME_HEIGHT_FRACTION = 0.16;
+const MARGIN_FRACTION = 0.06;
 const HOUR_S = 3600;
 const DAY_S = 86400;
 const BARS_PER_TIME_LABEL = { 1: 15, 10: 18, 60: 15, 300: 24, 900: 16, 3600: 24, 86400: 14 };
@@ -73,21 +74,23 @@ export class Chart {
     find("#chart .empty").hidden = all.length > 0;
     if (!all.length) write(find("#bar"), "");
     if (!canvas.begin() || !all.length) return;
-    const count = Math.floor((canvas.width - GUTTER) / BAR_WIDTH);
+    const digits = Math.max(decimalPlaces(this.market.instrument.tick_size), this.bars.digits);
+    const highest = all.reduce((price, bar) => Math.max(price, bar.high), 0);
+    canvas.fitGutter(grouped((highest * (1 + MARGIN_FRACTION)).toFixed(digits)));
+    const count = Math.max(Math.floor((canvas.width - canvas.gutter) / BAR_WIDTH), 1);
     const bars = withoutGaps(all, interval, count);
     const low = Math.min(...bars.map((bar) => bar.low));
     const high = Math.max(...bars.map((bar) => bar.high));
     const tick = Number(this.market.instrument.tick_size);
     const priceHeight = (canvas.height - TIME_AXIS_HEIGHT) * (1 - VOLUME_HEIGHT_FRACTION);
-    const margin = Math.max((high - low) * 0.06, tick);
+    const margin = Math.max((high - low) * MARGIN_FRACTION, tick);
     const yOf = (price) => priceHeight - ((price - low + margin) / (high - low + 2 * margin)) * priceHeight;
-    const right = canvas.width - GUTTER;
+    const right = canvas.width - canvas.gutter;
     const xOf = (index) => right - (bars.length - index) * BAR_WIDTH;
-    const digits = Math.max(decimalPlaces(this.market.instrument.tick_size), this.bars.digits);
     const lastY = yOf(bars.at(-1).close);
-    for (const price of axisTicks(low - margin, high + margin, Math.max(priceHeight / 44, 5))) {
+    for (const price of axisTicks(low - margin, high + margin, Math.max(priceHeight / 44, 5), 10 ** -digits)) {
       const y = yOf(price);
-      canvas.gridLine(y, Math.abs(y - lastY) < 16 ? "" : grouped(price.toFixed(digits)));
+      canvas.gridLine(y, Math.abs(y - lastY) < 16 || y < LABEL_PADDING ? "" : grouped(price.toFixed(digits)));
     }
     this.#drawTimeAxis(bars, xOf);
     this.#drawBars(bars, xOf, yOf);
@@ -128,14 +131,14 @@ export class Chart {
   /** Highlights the last price in the gutter. */
   #drawLastPrice({ close, open }, yOf, digits) {
     const { canvas } = this;
-    const { context, width } = canvas;
+    const { context, width, gutter } = canvas;
     const y = yOf(close);
     context.fillStyle = canvas.colour(close < open ? "sell" : "buy");
-    context.fillRect(width - GUTTER + 1, y - 9, GUTTER - 1, 18);
+    context.fillRect(width - gutter + 1, y - 9, gutter - 1, 18);
     context.fillStyle = canvas.colour("back");
     context.textAlign = "left";
     context.textBaseline = "middle";
-    context.fillText(grouped(close.toFixed(digits)), width - GUTTER + 6, y + 0.5);
+    context.fillText(grouped(close.toFixed(digits)), width - gutter + LABEL_PADDING, y + 0.5);
   }
 
   /** Shows the values of the bar under the pointer, or of the last bar. */

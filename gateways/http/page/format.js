@@ -1,5 +1,7 @@
 // Formatting of numbers, times and names. Prices and quantities are decimal strings, and stay exact.
 
+import { rounded, trimmed, truncated } from "./decimal.js";
+
 /** Adds thousands separators: 1234567.50 becomes 1,234,567.50. */
 export const grouped = (text) => {
   const [whole, part] = String(text).split(".");
@@ -9,6 +11,30 @@ export const grouped = (text) => {
 
 /** Returns the number of decimal places in a decimal string. */
 export const decimalPlaces = (text) => (String(text).split(".")[1] ?? "").length;
+
+/** Returns the decimal places that show `digits` significant digits of a value. */
+export const placesFor = (text, digits) => (Number(text) ? digits - 1 - Math.floor(Math.log10(Math.abs(text))) : 0);
+
+/** Returns the fewest decimal places that show all of these values exactly, so that a column of them lines up. */
+export const commonPlaces = (texts) => Math.max(0, ...texts.map((text) => decimalPlaces(trimmed(text, 0))));
+
+/** Formats a quantity exactly, without trailing zeros beyond `places`. */
+export const quantityText = (text, places = 0) => grouped(trimmed(text, places));
+
+/** Formats an amount of an asset exactly, as a whole number or with at least two decimal places. */
+export const amountText = (text) => quantityText(text, /\.0*[1-9]/.test(text) ? 2 : 0);
+
+/** Formats an amount with six significant digits, but at least `placesMin` decimals. An ellipsis marks a cut. */
+export function briefText(text, placesMin) {
+  const places = Math.max(placesFor(text, 6), placesMin);
+  return commonPlaces([text]) > places + 1 ? `${grouped(truncated(text, places))}…` : amountText(text);
+}
+
+/** Formats an average price, which may be a repeating fraction, with at most nine significant digits. */
+export const averageText = (text) =>
+  grouped(rounded(text, Math.min(decimalPlaces(text), Math.max(placesFor(text, 9), 2))));
+
+export const walletName = ({ account, asset }) => (account ? `${asset} (account ${account})` : asset);
 
 /** Moves a price by `ticks` steps of size `tick`. Text that is not a number is returned unchanged. */
 export function stepPrice(price, tick, ticks) {
@@ -25,6 +51,11 @@ const clock = new Intl.DateTimeFormat("en-GB", { hour: "2-digit", minute: "2-dig
 
 /** Formats a time as local hours, minutes and seconds. */
 export const timeOf = (time) => clock.format(new Date(time));
+
+const dateAndTime = new Intl.DateTimeFormat("sv-SE", { dateStyle: "short", timeStyle: "medium" }); // ISO order
+
+/** Formats a time with its local date. */
+export const dateAndTimeOf = (time) => dateAndTime.format(new Date(time));
 
 const calendar = new Intl.DateTimeFormat("en-GB", { day: "numeric", month: "short", timeZone: "UTC" });
 

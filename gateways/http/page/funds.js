@@ -1,8 +1,8 @@
 // The user's balances and fee rates, and the fee and the hold of an order before it is sent.
 
 import { add, isLess, multiply, trimmed, truncated } from "./decimal.js";
-import { cells, find, requestRedraw, Rows } from "./dom.js";
-import { grouped } from "./format.js";
+import { cells, find, requestRedraw, Rows, write } from "./dom.js";
+import { amountText, briefText, decimalPlaces, grouped, walletName } from "./format.js";
 import { pause } from "./gateway.js";
 import { notional } from "./terms.js";
 
@@ -11,6 +11,9 @@ const THROTTLE_MS = 500;
 
 /** The balances and the rates of the API key's owner. Nothing is requested until an instrument has assets. */
 export class Funds {
+  /** The listed instruments that have assets. */
+  symbols = new Set();
+  #lotPlaces = new Map();
   #isStarted = false;
   #wake = () => {};
 
@@ -20,7 +23,11 @@ export class Funds {
 
   /** Takes the current instruments, and reloads the rates. */
   async onInstruments(listed) {
-    if (!listed.some(({ quote }) => quote)) return;
+    this.symbols = new Set(listed.filter(({ quote }) => quote).map(({ symbol }) => symbol));
+    for (const { base, lot_size: lot } of listed) {
+      this.#lotPlaces.set(base, Math.max(this.#lotPlaces.get(base) ?? 2, decimalPlaces(lot)));
+    }
+    if (!this.symbols.size) return;
     if (!this.#isStarted) this.#poll();
     const rates = await this.gateway.get("fees").catch(() => null);
     if (rates) this.rates = new Map(rates.map((each) => [each.instrument, each]));
@@ -44,6 +51,11 @@ export class Funds {
     }
   }
 
+  /** Shortens an amount, but keeps cents and the digits of the asset's finest lot, which selling all of it needs. */
+  format(amount, asset) {
+    return briefText(amount, this.#lotPlaces.get(asset) ?? 2);
+  }
+
   /** The available amount in account 0, in which the page trades; null while it is unknown. */
   available(asset) {
     if (!this.balances || this.isStale) return null;
@@ -51,9 +63,6 @@ export class Funds {
   }
 }
 
-/** Formats an amount with its asset. Only trailing zeros are dropped. */
-const amountText = (amount, asset) => `${compact(amount)} ${asset}`;
-const compact = (amount) => grouped(amount.includes(".") ? trimmed(amount, 2) : amount);
 const percent = (rate) => `${grouped(trimmed(multiply(rate, "100"), 0))}%`;
 
 /** Returns the lines `[label, text, isProblem]` with an order's fees, its hold and the available funds. */
@@ -62,8 +71,9 @@ export function costLines(order, instrument, levels, funds) {
   if (!quote) return [];
   const [value, rates] = [notional(order, levels), funds.rates.get(symbol)];
   const fee = (rate) => truncated(multiply(value, rate), decimals);
+  const withAsset = (amount, asset) => `${funds.format(amount, asset)} ${asset}`;
   const about = order.price ? "" : "≈ ";
-  const feeLine = (role, rate) => [`${role} ${percent(rate)}`, value ? about + amountText(fee(rate), quote) : "–"];
+  const feeLine = (role, rate) => [`${role} ${percent(rate)}`, value ? about + withAsset(fee(rate), quote) : "–"];
   const lines = rates ? [feeLine("Taker fee", rates.taker_fee)] : [];
   const canRest = order.price !== undefined && ["gtc", "day", "gtd"].includes(order.time_in_force);
   if (rates && canRest) lines.push(feeLine("Maker fee", rates.maker_fee));
@@ -74,8 +84,8 @@ export function costLines(order, instrument, levels, funds) {
   const available = funds.available(asset);
   return [
     ...lines,
-    [label, needed ? prefix + amountText(needed, asset) : "–"],
-    ["Available", available ? amountText(available, asset) : "–", needed && available && isLess(available, needed)],
+    [label, needed ? prefix + withAsset(needed, asset) : "–"],
+    ["Available", available ? withAsset(available, asset) : "–", needed && available && isLess(available, needed)],
   ];
 }
 
@@ -83,6 +93,12 @@ export function costLines(order, instrument, levels, funds) {
 export function shortfallText({ side }, { base, quote }) {
   const missing = side === "buy" ? `${quote} for the value and the highest fee` : base;
   return `Insufficient funds: not enough ${missing}. Reduce the quantity, cancel an order, or deposit more.`;
+}
+
+function withdrawalsText(balances) {
+  const pending = balances.filter((each) => each.withdrawing);
+  const amounts = pending.map((each) => `${amountText(each.withdrawing)} ${walletName(each)}`).join(" and ");
+  return amounts && `Withdrawal pending: ${amounts}, held until it is paid out or cancelled.`;
 }
 
 /** The panel with balances. */
@@ -93,8 +109,9 @@ export class Balances {
       find("#balances tbody"),
       ({ account, asset }) => `${account} ${asset}`,
       (row, { account, asset, total, held, available }) => {
-        const amounts = [total, held, available].map((amount) => [compact(amount), "numeric"]);
-        cells(row, [account ? `${asset} (account ${account})` : asset, ""], ...amounts);
+        const amounts = [total, held, available].map((amount) => [funds.format(amount, asset), "numeric"]);
+        row.title = `Total ${amountText(total)}, held ${amountText(held)}, available ${amountText(available)}`;
+        cells(row, [walletName({ account, asset }), ""], ...amounts);
       },
     );
   }
@@ -102,6 +119,7 @@ export class Balances {
   draw() {
     const { balances, isStale } = this.funds;
     this.rows.show(balances ?? []);
+    write(find("#balances .note"), withdrawalsText(balances ?? []));
     find("#balances .problem").hidden = !isStale;
     find("#balances .empty").hidden = balances?.length !== 0;
   }

@@ -1,6 +1,6 @@
 // Line charts of metrics over the last minutes.
 
-import { Canvas, GUTTER, TIME_AXIS_HEIGHT, axisTicks } from "./canvas.js";
+import { Canvas, TIME_AXIS_HEIGHT, axisTicks } from "./canvas.js";
 import { requestRedraw, make, write } from "./dom.js";
 import { timeOf } from "./format.js";
 
@@ -48,7 +48,7 @@ export class LineChart {
     const shown = samples.filter(({ time }) => time >= last.time - window);
     const highest = Math.max(...shown.flatMap((sample) => this.series.map(([, read]) => read(sample))), 0) || 10;
     const plotHeight = canvas.height - TIME_AXIS_HEIGHT;
-    const right = canvas.width - GUTTER;
+    const right = canvas.width - canvas.gutter;
     const gridValues = axisTicks(0, highest, plotHeight / 34);
     const top = Math.max(highest, gridValues.at(-1)) * 1.05;
     const xOf = (time) => right - ((last.time - time) / window) * right;

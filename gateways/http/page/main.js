@@ -1,6 +1,6 @@
 // The page's entry point: login, assembly of the panels, and the connection status.
 
-import { Account, Holdings, Orders } from "./account.js";
+import { Account, Executions, Orders } from "./account.js";
 import { Book } from "./book.js";
 import { Changes } from "./changes.js";
 import { Chart } from "./chart.js";
@@ -13,6 +13,7 @@ import { History } from "./history.js";
 import { InstrumentSelector, instruments } from "./instruments.js";
 import { Market } from "./market.js";
 import { Markets, Tickers } from "./markets.js";
+import { Positions } from "./positions.js";
 import { Ticket } from "./ticket.js";
 import { Headline, Trades } from "./trades.js";
 import { OperatorView } from "./operator.js";
@@ -42,15 +43,15 @@ function createPanels(gateway, tickers, listed) {
   const funds = new Funds(gateway);
   const account = new Account(gateway, funds, () => location.reload());
   const ticket = new Ticket(gateway, market, funds);
-  funds.views.push(new Balances(funds), ticket);
+  const positions = new Positions(account, tickers, funds);
+  funds.views.push(new Balances(funds), ticket, positions);
   const chart = new Chart(market);
   const book = new Book(market, account, (price) => ticket.choose(price));
   market.views.push(new Headline(market), book, chart, new Trades(market), ticket);
-  const holdings = new Holdings(account, tickers);
-  account.views.push(new Orders(account, new Changes(gateway, account)), holdings, book);
+  account.views.push(new Orders(account, new Changes(gateway, account)), new Executions(account), positions, book);
   const selector = find("#instrument");
   const markets = new Markets(tickers, selector);
-  tickers.views.push(markets, holdings);
+  tickers.views.push(markets, positions);
   const selection = new InstrumentSelector(gateway, selector, {
     onSelect: (instrument) => {
       market.follow(instrument);

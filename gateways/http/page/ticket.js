@@ -2,9 +2,9 @@
 
 import { normalized } from "./decimal.js";
 import { cells, find, Rows, write } from "./dom.js";
-import { grouped, sentence, stepPrice } from "./format.js";
+import { amountText, averageText, grouped, quantityText, sentence, stepPrice } from "./format.js";
 import { costLines, shortfallText } from "./funds.js";
-import { conditions, summary, notionalText } from "./terms.js";
+import { conditions, minimumLines, summary, notionalText } from "./terms.js";
 
 const OPTIONAL_AMOUNTS = ["stop_price", "display_quantity", "minimum_quantity"];
 const REJECTED = 409;
@@ -15,8 +15,8 @@ const newKey = () => Array.from(crypto.getRandomValues(new Uint32Array(4)), (par
 
 /** Describes the result of a new order. */
 function describeResult({ id, status, quantity, filled, average_price: average, stop_price: stop, fee }) {
-  const terms = `${average ? ` at ${grouped(average)}` : ""}${fee ? ` (fee ${grouped(fee)})` : ""}`;
-  const traded = `${grouped(filled)} of ${grouped(quantity)} traded${terms}`;
+  const terms = `${average ? ` at ${averageText(average)}` : ""}${fee ? ` (fee ${amountText(fee)})` : ""}`;
+  const traded = `${quantityText(filled)} of ${quantityText(quantity)} traded${terms}`;
   if (status === "open" && stop && !Number(filled)) return `Order ${id} is open, with the stop ${grouped(stop)}.`;
   if (status === "open")
     return Number(filled) ? `Order ${id}: ${traded}, the rest is in the book.` : `Order ${id} is in the book.`;
@@ -87,8 +87,9 @@ export class Ticket {
     const { instrument } = this.market;
     const { levels } = this.market[side.value === "buy" ? "asks" : "bids"];
     write(find("#value"), notionalText(order, levels, instrument.quote));
-    this.costs.show(costLines(order, instrument, levels, this.funds));
-    find("#costs").hidden = !instrument.quote;
+    const lines = [...minimumLines(order, instrument), ...costLines(order, instrument, levels, this.funds)];
+    this.costs.show(lines);
+    find("#costs").hidden = !lines.length;
     this.button.className = `main ${side.value}`;
   }
 
@@ -114,6 +115,8 @@ export class Ticket {
     const order = this.#order();
     const { instrument } = this.market;
     const text = JSON.stringify(order);
+    const [label, minimum] = minimumLines(order, instrument).find(([, , isProblem]) => isProblem) ?? [];
+    if (label && !this.#unresolved.has(text)) return this.warn(`Not sent: the ${label.toLowerCase()} is ${minimum}.`);
     const key = this.#unresolved.get(text) ?? newKey();
     this.button.disabled = true;
     this.#showResult("");

@@ -1,7 +1,7 @@
 // The public trades, newest first, and the statistics in the page header.
 
 import { cells, find, make, Rows, write } from "./dom.js";
-import { grouped, timeOf, humanized, moveOf } from "./format.js";
+import { commonPlaces, grouped, quantityText, timeOf, humanized, moveOf } from "./format.js";
 
 const STATISTICS = { high: "High", low: "Low", volume: "Volume" };
 const NOTICES = {
@@ -26,7 +26,7 @@ export class Trades {
         cells(
           row,
           [grouped(trade.price), "numeric price"],
-          [grouped(trade.quantity), "numeric"],
+          [quantityText(trade.quantity, this.places), "numeric"],
           [timeOf(trade.time), "numeric time"],
         );
       },
@@ -34,6 +34,9 @@ export class Trades {
   }
 
   draw() {
+    const places = commonPlaces(this.market.trades.map(({ quantity }) => quantity));
+    if (places !== this.places) this.rows.show([]);
+    this.places = places;
     this.rows.show(this.market.trades);
   }
 }
@@ -56,7 +59,10 @@ export class Headline {
     const { last } = statistics;
     write(find("#last"), last ? grouped(last) : "–");
     write(find("#move"), moveOf(statistics));
-    for (const [name, value] of this.values) write(value, statistics[name] ? grouped(statistics[name]) : "–");
+    for (const [name, value] of this.values) {
+      const format = name === "volume" ? quantityText : grouped;
+      write(value, statistics[name] ? format(statistics[name]) : "–");
+    }
     write(find("#phase"), humanized(phase));
     write(find("#notice"), phase in NOTICES ? `${instrument.symbol}: ${NOTICES[phase]}` : "");
     find("#app").classList.toggle("halted", phase === "halt");

@@ -29,7 +29,7 @@ from seriatim.venue.supervisor.helpers import freeze
 from tests.gateways.browser import CHROMIUM, Browser
 from tests.gateways.http_venue import KEYS, HttpClient, http_venue
 from tests.gateways.market_venue import MarketVenue, market
-from tests.gateways.page_scene import BITCOIN, SCREENS, place, resize
+from tests.gateways.page_scene import BITCOIN, SCREENS, coin_market, place, resize, select
 from tests.tools.test_up import children, free_ports, up
 from tests.waiting import TIMEOUT_S, wait_for
 
@@ -344,19 +344,21 @@ def test_the_ticket_predicts_the_venues_fee_and_hold_and_balances_stay_current(t
         enter(browser, "67000.01", "123.45678901")
         shows("#result", "Insufficient funds: not enough USD")
         shows("#value", "Value 8,271,606.0982378901 USD")
-        shows("#costs", "Taker fee 0.15% 12,407.4091473568 USD Maker fee −0.01% −827.1606098237 USD")
-        shows("#costs", "Holds 8,288,149.3104343658 USD")
+        shows("#costs", "Taker fee 0.15% 12,407.40… USD Maker fee −0.01% −827.160… USD")
+        shows("#costs", "Holds 8,288,149.31… USD")
         shows("#costs .problem", "Available 0 USD")
         administer(operator, Deposit("bank", 2, alice, "USD", "8288149.3104343658"))
-        shows("#costs", "Available 8,288,149.3104343658 USD")
+        shows("#costs", "Available 8,288,149.31… USD")
+        assert browser.run("document.querySelector('#costs .problem')") is None
         enter(browser, "67000.01", "123.45678901")
-        shows("#balances", "USD 8,288,149.3104343658 8,288,149.3104343658 0.00")
+        shows("#balances", "USD 8,288,149.31… 8,288,149.31… 0")
+        assert "held 8,288,149.3104343658," in browser.run("document.querySelector('#balances tbody').innerHTML")
         browser.click("#orders .cancel")
-        shows("#balances", "USD 8,288,149.3104343658 0.00")
+        shows("#balances", "USD 8,288,149.31… 0 ")
         place(venue, "sell", "200", "67000.01", who="bob")
         enter(browser, "67000.01", "123.45678901")
         shows("#executions", "12,407.4091473568")
-        shows("#balances", "BTC 123.45678901 0.00")
+        shows("#balances", "BTC 123.45678901 0 ")
         browser.write("[name=quantity]", "0.5")
         for size in SCREENS.values():
             resize(browser, *size)
@@ -365,8 +367,49 @@ def test_the_ticket_predicts_the_venues_fee_and_hold_and_balances_stay_current(t
                 "(it => it.scrollWidth <= it.clientWidth)(document.querySelector('#executions .scroll'))"
             )
         browser.click("[name=kind][value=market] + span")
-        shows("#costs", "Taker fee 0.15% ≈ 50.2500075 USD Needs ≈ 33,567.00501 USD")
+        shows("#costs", "Taker fee 0.15% ≈ 50.2500… USD Needs ≈ 33,567.00… USD")
         browser.click("[name=side][value=sell] + span")
         shows("#costs", "Holds 0.50 BTC Available 123.45678901 BTC")
         browser.click("#to-history")
         shows("#history", "12,407.4091473568")
+
+
+def test_the_page_fits_a_cheap_coin_and_agrees_with_the_money(tmp_path: Path, browser: Browser):
+    def assert_fits(panels: str) -> None:
+        for size in SCREENS.values():
+            resize(browser, *size)
+            elements = f"[...document.querySelectorAll('html, :is({panels}) .scroll')]"
+            assert browser.run(f"{elements}.every((it) => it.scrollWidth <= it.clientWidth)"), size
+
+    with coin_market(tmp_path) as venue:
+        log_in(browser, venue.web.port, KEYS["alice"])
+        browser.run("""{
+          const { prototype } = CanvasRenderingContext2D, { fillText } = prototype;
+          window.labels = [];
+          prototype.fillText = function (text, x, y) {
+            if (text === "0.0000123474") labels.push(x + this.measureText(text).width <= this.canvas.clientWidth);
+            fillText.call(this, text, x, y);
+          };
+        }""")
+        select(browser, "SHIB/USD")
+        await_text(browser, "#positions", "BTC/USD 0.25 sold 67,000.00 33.50 – −33.50")
+        await_text(browser, "#positions", "SHIB/USD 60,000,000 0.0000123400 3.4558 0.444 −3.1598")
+        await_text(browser, "#executions", "67,000.00 0.25 33.50")
+        await_text(browser, "#balances", "Withdrawal pending: 2,500 USD")
+        browser.until("labels.length")
+        assert_fits("#balances, #positions, #executions, #markets")
+        assert all(browser.run("labels"))
+        browser.click("#to-statement")
+        await_text(browser, "#history", "bank #1 Deposit USD +100,000 100,000")
+        await_text(browser, "#history", "Fee USD −33.50 116,716.50")
+        assert_fits("#history")
+
+
+def test_the_ticket_sends_no_order_below_a_minimum(browser: Browser, venue: MarketVenue):
+    log_in(browser, venue.web.port, KEYS["alice"])
+    selected = "document.querySelector('#instrument').selectedOptions[0].instrument"
+    browser.run(f"Object.assign({selected}, {{ min_quantity: '5', min_value: '0.10' }})")
+    for quantity, result in (("4", "minimum quantity is 5"), ("9", "minimum value is 0.1"), ("10", "is in the book")):
+        enter(browser, "0.01", quantity)
+        await_text(browser, "#result", result)
+    await_text(browser, "#costs", "Minimum quantity 5 Minimum value 0.1")

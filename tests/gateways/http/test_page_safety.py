@@ -173,7 +173,7 @@ def test_an_order_whose_response_is_unreadable_is_placed_once(page: Page, status
 def test_the_change_form_shows_the_order_and_amends_its_stop_price(page: Page):
     place(page.venue, "sell", "2", None, stop_price="60000")
     page.browser.click("#orders .change")
-    assert page.text("#change-order") == "Sell 2.00000000 BTC/USD at market · stop 60,000.00"
+    assert page.text("#change-order") == "Sell 2 BTC/USD at market · stop 60,000.00"
     page.browser.write("#change [name=price]", "61000")
     assert page.text("#change-value") == "Value about 122,000"
     page.browser.click("#change .main")
