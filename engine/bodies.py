@@ -17,6 +17,7 @@ from seriatim.engine.commands import (
     Instrument,
     NewOrder,
     ReplaceOrder,
+    SetInstrumentRules,
     SetUserStatus,
 )
 from seriatim.engine.customers import CustomerCommand, RevokeKey
@@ -47,6 +48,8 @@ _WIRE_NAMES = {
     "grace_ns": "grace",
     "order_quantity_max": "max_order_qty",
     "order_value_max": "max_order_value",
+    "order_quantity_min": "min_order_qty",
+    "order_value_min": "min_order_value",
     "position_max": "max_position",
     "rate_interval_ns": "rate_interval",
     "messages_max": "max_messages",
@@ -76,7 +79,7 @@ def message_of(command: Command) -> type[sbe.Message]:
         type_name = command.__name__ if isinstance(command, type) else type(command).__name__
         raise TypeError(f"expected a command from seriatim.engine, such as NewOrder(...), not {type_name}")
     match command:
-        case NewOrder() | CancelOrder() | ReplaceOrder() if not command.is_plain:
+        case NewOrder() | CancelOrder() | ReplaceOrder() | SetInstrumentRules() if not command.is_plain:
             return getattr(sbe, f"{type(command).__name__}Extended")
         case Instrument():
             return sbe.DefineInstrument

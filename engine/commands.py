@@ -319,10 +319,11 @@ class DelistInstrument:
     instrument: int
 
 
+@loads_older_pickles
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SetInstrumentRules:
-    """Replaces all rules of an instrument; None disables a rule. Prices are in ticks, `order_value_max` in ticks ×
-    lots.
+    """Replaces all rules of an instrument; None disables a rule. Prices are in ticks, quantities in lots and values
+    in ticks × lots. The minimums need logic version 9.
     """
 
     instrument: int
@@ -332,6 +333,13 @@ class SetInstrumentRules:
     reference_price: int | None = None
     order_quantity_max: int | None = None
     order_value_max: int | None = None
+    order_quantity_min: int | None = None
+    order_value_min: int | None = None
+
+    @property
+    def is_plain(self) -> bool:
+        """True if it has no minimum, so that every release accepts it."""
+        return self.order_quantity_min is None and self.order_value_min is None
 
 
 @dataclass(frozen=True, slots=True)

@@ -110,8 +110,9 @@ class Engine:
             payload = self._engine.funds()
         return read_funds(payload)
 
-    def follow_logic(self, version: int) -> None:
-        """Switch to this logic version and clear all `assign` reservations, as a new epoch of the log does.
+    def follow_logic(self, version: int) -> list[Event]:
+        """Switch to this logic version and clear all `assign` reservations, as a new epoch of the log does. From
+        version 9, it cancels the orders that earlier busts have left uncovered, and returns those events.
 
         Raises `FieldOutOfRangeError` if the version is unknown, or predates a feature in use, such as users,
         tenants, calendars or funds.
@@ -120,6 +121,7 @@ class Engine:
         with self._lock:
             if not self._engine.set_logic_version(version):
                 raise FieldOutOfRangeError("logic_version", version, "a version that supports the features in use")
+            return self._row_events(self._engine.cancel_uncovered_orders())
 
     def session_opened(self, session: int, user: str) -> None:
         """Record a session's user. Only the first call counts, and it should precede the session's commands. A session

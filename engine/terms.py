@@ -31,6 +31,9 @@ successor, as in the events of the amendment.
 LINKED_LISTING = np.dtype([*LISTING.descr, ("successor", "<u4"), ("reserved", "<u4")], align=True)
 """A `LISTING` row with the id of its successor, or 0. These rows can be sorted and filtered."""
 
+LISTING_WITH_MINIMUMS = np.dtype([*LINKED_LISTING.descr, ("quantity_min", "<i8"), ("value_min", "<i8")], align=True)
+"""A `LINKED_LISTING` row with the minimum order in lots and in ticks × lots, or 0."""
+
 
 class ListingStatus(IntEnum):
     """The status of an instrument id. A delisted or amended id is retired permanently."""
@@ -43,11 +46,17 @@ class ListingStatus(IntEnum):
 
 def as_listings(terms: np.ndarray) -> np.ndarray:
     """Convert to a `LISTING` array. `TERMS` rows get the status `LISTED`, because their spare byte is arbitrary."""
-    if terms.dtype == LISTING:
+    return with_layout(terms, LISTING)
+
+
+def with_layout(terms: np.ndarray, layout: np.dtype) -> np.ndarray:
+    """Convert instrument rows to another of this module's layouts. Fields that they lack are 0."""
+    if terms.dtype == layout:
         return terms
-    if terms.dtype == LINKED_LISTING:
-        return terms[list(LISTING.names or ())].astype(LISTING)
-    return np.array([(*row, ListingStatus.LISTED) for row in terms.tolist()], LISTING)
+    rows = np.zeros(len(terms), layout)
+    for name in {*(layout.names or ())} & {*(terms.dtype.names or ())}:
+        rows[name] = terms[name]
+    return rows
 
 
 def retirements(terms: np.ndarray) -> dict[int, int | None]:
@@ -55,7 +64,7 @@ def retirements(terms: np.ndarray) -> dict[int, int | None]:
     delisted.
     """
     ids, statuses = terms["id"], terms["status"]
-    successors = terms["successor"] if terms.dtype == LINKED_LISTING else ids[1:]
+    successors = terms["successor"] if terms.dtype in (LINKED_LISTING, LISTING_WITH_MINIMUMS) else ids[1:]
     return {
         int(ids[row]): (int(successors[row]) or None) if statuses[row] == ListingStatus.AMENDED else None
         for row in np.flatnonzero(statuses)

@@ -91,6 +91,7 @@ __all__ = [
     "InstrumentDefined",
     "InstrumentListed",
     "Instruments",
+    "InstrumentsOptions",
     "InstrumentsRequest",
     "IssueKey",
     "Leadership",
@@ -170,6 +171,7 @@ __all__ = [
     "SetFees",
     "SetHalt",
     "SetInstrumentRules",
+    "SetInstrumentRulesExtended",
     "SetKillSwitch",
     "SetLimits",
     "SetNumbers",
@@ -418,7 +420,9 @@ class RejectReason(IntEnum):
     UNKNOWN_TRADE = 33  # the trade is unknown, too old or already busted
     # the trading phase is unknown, its time is in the past, or its interval is shorter than one second
     INVALID_PHASE = 34
-    INVALID_RULES = 35  # a rule is out of range, or the price band's lower limit is above its upper limit
+    # a rule is out of range, a minimum is above its maximum, or the price band's lower limit is above its upper
+    # limit
+    INVALID_RULES = 35
     # a value or id is out of range, cancel-on-disconnect is set for an account, or a grace period is set without
     # cancel-on-disconnect
     INVALID_LIMITS = 36
@@ -453,7 +457,7 @@ class RejectReason(IntEnum):
     # digits, each within the maximum supply
     INEXACT_SIZES = 66
     # fees need a funded instrument or an owner, rates within a cap of at most 10%, and a taker rate of at least 0;
-    # at most 65,536 owners' rates can be set
+    # the number of owners' rates is limited
     INVALID_FEES = 67
     # an instrument with live orders cannot be funded or change its fee cap; cancel its orders first
     INSTRUMENT_HAS_ORDERS = 68
@@ -484,6 +488,9 @@ class RejectReason(IntEnum):
     UNKNOWN_KEY = 86  # the customer has no such key; check the name and the hash
     # the customer has 256 keys, or the venue has reached its limit of customers, keys or clients
     TOO_MANY_CUSTOMERS = 87
+    QUANTITY_BELOW_MINIMUM = 90  # the quantity or the display quantity is below the instrument's minimum order quantity
+    # price times the quantity or the display quantity is below the instrument's minimum order value
+    VALUE_BELOW_MINIMUM = 91
 
 
 class Liquidity(IntEnum):
@@ -512,7 +519,7 @@ class CancelReason(IntEnum):
     INSTRUMENT_DELISTED = 20  # the instrument has been delisted
     INSTRUMENT_AMENDED = 21  # the instrument's symbol, tick size or lot size has changed
     EXECUTED = 22  # the quantity was executed in a reported trade
-    INSUFFICIENT_FUNDS = 23  # insufficient funds when the stop order was triggered
+    INSUFFICIENT_FUNDS = 23  # insufficient funds when the stop order was triggered, or after a trade bust
 
 
 class MassCancelResponse(IntEnum):
@@ -3418,6 +3425,62 @@ class OwnersRequest(Message, schema=SCHEMA, template_id=174, block_length=85):
         self._build(correlation_id, proof, user, subject, owner, generation, revision)
 
 
+class SetInstrumentRulesExtended(Message, schema=SCHEMA, template_id=180, block_length=68):
+    """SetInstrumentRules with minimums. A venue below logic version 9 rejects it."""
+
+    __slots__ = ()
+
+    instrument = Field(UINT32, at=0, id=48)
+    band_low = Field(Optional(INT64, null=-9223372036854775808), at=4, id=1148)  # lowest allowed order price
+    band_high = Field(Optional(INT64, null=-9223372036854775808), at=12, id=1149)  # highest allowed order price
+    # maximum distance from the last price at which an order may trade
+    collar = Field(Optional(INT64, null=-9223372036854775808), at=20, id=10042)
+    # used until there is a last price
+    reference_price = Field(Optional(INT64, null=-9223372036854775808), at=28, id=1150)
+    max_order_qty = Field(Optional(INT64, null=-9223372036854775808), at=36, id=1140)  # Null for none.
+    # Ticks times lots; null for none.
+    max_order_value = Field(Optional(INT64, null=-9223372036854775808), at=44, id=10043)
+    min_order_qty = Field(Optional(INT64, null=-9223372036854775808), at=52, id=562)  # Null for none.
+    # Ticks times lots; null for none.
+    min_order_value = Field(Optional(INT64, null=-9223372036854775808), at=60, id=10620)
+
+    def __init__(
+        self,
+        *,
+        instrument: int,
+        band_low: int | None = None,
+        band_high: int | None = None,
+        collar: int | None = None,
+        reference_price: int | None = None,
+        max_order_qty: int | None = None,
+        max_order_value: int | None = None,
+        min_order_qty: int | None = None,
+        min_order_value: int | None = None,
+    ) -> None:
+        self._build(
+            instrument,
+            band_low,
+            band_high,
+            collar,
+            reference_price,
+            max_order_qty,
+            max_order_value,
+            min_order_qty,
+            min_order_value,
+        )
+
+
+class InstrumentsOptions(Message, schema=SCHEMA, template_id=181, block_length=1):
+    """May follow an InstrumentsRequest."""
+
+    __slots__ = ()
+
+    minimums = Field(Enumeration(Boolean, UINT8), at=0, id=10621)  # asks for rows with successors and order minimums
+
+    def __init__(self, *, minimums: Boolean) -> None:
+        self._build(minimums)
+
+
 class StatementRequest(Message, schema=SCHEMA, template_id=190, block_length=152):
     """Requests an owner's postings, newest first. The response comes in FundsChunk messages."""
 
@@ -3576,6 +3639,8 @@ TEMPLATES: Mapping[int, type[Message]] = {
     RevokeKey.TEMPLATE_ID: RevokeKey,
     ListClient.TEMPLATE_ID: ListClient,
     OwnersRequest.TEMPLATE_ID: OwnersRequest,
+    SetInstrumentRulesExtended.TEMPLATE_ID: SetInstrumentRulesExtended,
+    InstrumentsOptions.TEMPLATE_ID: InstrumentsOptions,
     StatementRequest.TEMPLATE_ID: StatementRequest,
 }
 

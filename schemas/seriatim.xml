@@ -458,6 +458,18 @@
         <field name="maxOrderQty" id="1140" type="OptionalQuantityLots"/>
         <field name="maxOrderValue" id="10043" type="OptionalValue"/>
     </sbe:message>
+    <sbe:message name="SetInstrumentRulesExtended" id="180" sinceVersion="8"
+                 description="SetInstrumentRules with minimums. A venue below logic version 9 rejects it.">
+        <field name="instrument" id="48" type="InstrumentId"/>
+        <field name="bandLow" id="1148" type="OptionalPriceTicks" description="lowest allowed order price"/>
+        <field name="bandHigh" id="1149" type="OptionalPriceTicks" description="highest allowed order price"/>
+        <field name="collar" id="10042" type="OptionalPriceTicks" description="maximum distance from the last price at which an order may trade"/>
+        <field name="referencePrice" id="1150" type="OptionalPriceTicks" description="used until there is a last price"/>
+        <field name="maxOrderQty" id="1140" type="OptionalQuantityLots"/>
+        <field name="maxOrderValue" id="10043" type="OptionalValue"/>
+        <field name="minOrderQty" id="562" type="OptionalQuantityLots"/>
+        <field name="minOrderValue" id="10620" type="OptionalValue"/>
+    </sbe:message>
     <sbe:message name="SetPhase" id="62">
         <field name="instrument" id="48" type="OptionalInstrumentId" description="null for all"/>
         <field name="phase" id="625" type="TradingPhase"/>
@@ -723,6 +735,9 @@
         <field name="correlationId" id="10018" type="CorrelationId"/>
         <field name="proof" id="10023" type="Sha256" description="as in FollowRequest"/>
         <field name="user" id="553" type="UserName"/>
+    </sbe:message>
+    <sbe:message name="InstrumentsOptions" id="181" sinceVersion="8" description="May follow an InstrumentsRequest.">
+        <field name="minimums" id="10621" type="Boolean" description="asks for rows with successors and order minimums"/>
     </sbe:message>
     <sbe:message name="Instruments" id="79" description="Header of a chunk of instrument rows.">
         <field name="rows" id="10072" type="uint32" description="number of instruments in this chunk"/>

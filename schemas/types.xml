@@ -213,7 +213,7 @@
         <validValue name="Killed" description="the kill switch of the session or account is engaged; an operator can release it">32</validValue>
         <validValue name="UnknownTrade" description="the trade is unknown, too old or already busted">33</validValue>
         <validValue name="InvalidPhase" description="the trading phase is unknown, its time is in the past, or its interval is shorter than one second">34</validValue>
-        <validValue name="InvalidRules" description="a rule is out of range, or the price band's lower limit is above its upper limit">35</validValue>
+        <validValue name="InvalidRules" description="a rule is out of range, a minimum is above its maximum, or the price band's lower limit is above its upper limit">35</validValue>
         <validValue name="InvalidLimits" description="a value or id is out of range, cancel-on-disconnect is set for an account, or a grace period is set without cancel-on-disconnect">36</validValue>
         <validValue name="ScheduleFull" description="the instrument has reached its limit of scheduled phases; clear its schedule first">37</validValue>
         <validValue name="UnknownSession" description="no session with this id was ever opened">38</validValue>
@@ -239,7 +239,7 @@
         <validValue name="UnknownAsset" description="the asset is not defined; check its name, or define it first">64</validValue>
         <validValue name="InvalidAsset" description="an asset needs a valid name and 0 to 18 decimals that never change, base and quote must differ, and at most 4,096 assets can exist">65</validValue>
         <validValue name="InexactSizes" description="a lot must be whole base units, and tick size times lot size whole quote units of at most five significant digits, each within the maximum supply">66</validValue>
-        <validValue name="InvalidFees" description="fees need a funded instrument or an owner, rates within a cap of at most 10%, and a taker rate of at least 0; at most 65,536 owners' rates can be set">67</validValue>
+        <validValue name="InvalidFees" description="fees need a funded instrument or an owner, rates within a cap of at most 10%, and a taker rate of at least 0; the number of owners' rates is limited">67</validValue>
         <validValue name="InstrumentHasOrders" description="an instrument with live orders cannot be funded or change its fee cap; cancel its orders first">68</validValue>
         <validValue name="InvalidOwner" description="the owner is unknown, ambiguous, removed, locked or closed, its name or account is not valid, or the transfer names the same wallet twice">69</validValue>
         <validValue name="InvalidAmount" description="the amount must be positive, within the asset's maximum supply, and have no more decimals than the asset">70</validValue>
@@ -260,6 +260,8 @@
         <validValue name="InvalidKey" description="the key was revoked, or issued with another customer or other settings, or a rate exceeds 999,999; create a new key">85</validValue>
         <validValue name="UnknownKey" description="the customer has no such key; check the name and the hash">86</validValue>
         <validValue name="TooManyCustomers" description="the customer has 256 keys, or the venue has reached its limit of customers, keys or clients">87</validValue>
+        <validValue name="QuantityBelowMinimum" description="the quantity or the display quantity is below the instrument's minimum order quantity">90</validValue>
+        <validValue name="ValueBelowMinimum" description="price times the quantity or the display quantity is below the instrument's minimum order value">91</validValue>
     </enum>
     <type name="OptionalRejectReason" primitiveType="uint8" presence="optional" description="A RejectReason; null unless rejected."/>
     <enum name="CancelReason" encodingType="uint8" description="Reason for which all or part of an order was cancelled.">
@@ -278,7 +280,7 @@
         <validValue name="InstrumentDelisted" description="the instrument has been delisted">20</validValue>
         <validValue name="InstrumentAmended" description="the instrument's symbol, tick size or lot size has changed">21</validValue>
         <validValue name="Executed" description="the quantity was executed in a reported trade">22</validValue>
-        <validValue name="InsufficientFunds" description="insufficient funds when the stop order was triggered">23</validValue>
+        <validValue name="InsufficientFunds" description="insufficient funds when the stop order was triggered, or after a trade bust">23</validValue>
     </enum>
     <enum name="RefusalReason" encodingType="uint8" description="Reason for which the sequencer did not append a command to the log.">
         <validValue name="Gap" description="the command number is above the expected one; no number was consumed">1</validValue>

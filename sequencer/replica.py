@@ -195,13 +195,19 @@ class Replica(Closeable):
         """All instruments with their phases and statuses, as a LISTING array by ascending original id."""
         from seriatim.engine.terms import as_listings  # noqa: PLC0415 - as in `levels`
 
-        return as_listings(self.linked_listings())
+        return as_listings(self.listings_with_minimums())
 
     def linked_listings(self) -> "np.ndarray":
         """The `listings` as a LINKED_LISTING array."""
-        from seriatim.engine.terms import LINKED_LISTING  # noqa: PLC0415 - as in `levels`
+        from seriatim.engine.terms import LINKED_LISTING, with_layout  # noqa: PLC0415 - as in `levels`
 
-        return np.frombuffer(self._native.instruments(), LINKED_LISTING)
+        return with_layout(self.listings_with_minimums(), LINKED_LISTING)
+
+    def listings_with_minimums(self) -> "np.ndarray":
+        """The `listings` as a LISTING_WITH_MINIMUMS array."""
+        from seriatim.engine.terms import LISTING_WITH_MINIMUMS  # noqa: PLC0415 - as in `levels`
+
+        return np.frombuffer(self._native.instruments(), LISTING_WITH_MINIMUMS)
 
     def levels(self, instrument: int, side: int, depth: int = 10) -> "np.ndarray":
         """Up to `depth` levels of a book as a LEVEL array, best first; `side` is 1 for bids, 2 for asks."""

@@ -13,6 +13,7 @@ SHORT_CASES = 48
 LONG_TESTS = (
     "resent_messages_equal_the_originals_from_any_replay_position",
     "the_invariants_hold_for_mutations_of_the_corpus",
+    "wallets_are_limited",
 )
 
 

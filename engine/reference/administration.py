@@ -3,6 +3,7 @@
 from seriatim.engine.commands import BustTrade, Instrument, ReportTrade, SetInstrumentRules
 from seriatim.engine.events import Administered, BustedParty, Filled, InstrumentDefined, Party, TradeBusted
 from seriatim.engine.reference import wallets
+from seriatim.engine.reference.cancelling import cancel
 from seriatim.engine.reference.risk import update_positions
 from seriatim.engine.state.engine_state import Book, EngineState, Trade
 from seriatim.engine.state.enum_sets import is_member
@@ -15,7 +16,7 @@ from seriatim.engine.state.limits import (
 )
 from seriatim.engine.state.rejection import check
 from seriatim.engine.state.validation import is_valid_instrument, is_valid_rules, sizes_of
-from seriatim.schemas import Liquidity, OptionalSide, RejectReason, Side, TradeKind
+from seriatim.schemas import CancelReason, Liquidity, OptionalSide, RejectReason, Side, TradeKind
 
 
 def define(state: EngineState, session: int, terms: Instrument) -> None:
@@ -37,12 +38,12 @@ def check_definition(state: EngineState, terms: Instrument) -> None:
     check(sizes_match and book.terms.symbol == terms.symbol, RejectReason.INSTRUMENT_EXISTS)
 
 
-def set_rules(state: EngineState, session: int, rules: SetInstrumentRules) -> None:
+def set_rules(state: EngineState, session: int, rules: SetInstrumentRules, template: int) -> None:
     """Replace all rules of an instrument."""
     book = state.listed_book(rules.instrument)
     check(is_valid_rules(rules), RejectReason.INVALID_RULES)
     book.rules = rules
-    state.emit(Administered(61, rules.instrument, session))  # template id of SetInstrumentRules
+    state.emit(Administered(template, rules.instrument, session))
 
 
 def skip_ids(state: EngineState, last: int) -> bool:
@@ -76,7 +77,7 @@ def report(state: EngineState, session: int, command: ReportTrade) -> None:
 
 
 def bust(state: EngineState, command: BustTrade) -> None:
-    """Void a trade: reverse its effect on positions and wallets, and change nothing else."""
+    """Void a trade: reverse its effect on positions and wallets, and cancel the orders that are then uncovered."""
     matches = [
         trade for trade in state.trades[-TRADES_RETAINED:] if trade.trade_id == command.trade_id and not trade.busted
     ]
@@ -91,3 +92,10 @@ def bust(state: EngineState, command: BustTrade) -> None:
         contra = None
     terms = trade.price, trade.quantity, trade.instrument, trade.side
     state.emit(TradeBusted(trade.trade_id, own, contra, *terms, *wallets.fees_of(state, trade)))
+    cancel_uncovered(state)
+
+
+def cancel_uncovered(state: EngineState) -> None:
+    """From logic version 9 on, cancel the orders that their wallets cannot pay for."""
+    for order in wallets.uncovered_orders(state) if state.logic_version >= 9 else ():
+        cancel(state, order, CancelReason.INSUFFICIENT_FUNDS)

@@ -46,7 +46,7 @@ EXTENDED = 15
 CONFIGURE_SESSION = 16
 DEFINE_INSTRUMENT = 60
 REPLACE_EXTENDED = 111
-# `struct` layouts by template id, from logic versions 1, 3, 4, 7, 8 and 9 on. `BUILDERS` shows the command of each id.
+# `struct` layouts by template id, from logic versions 1, 3, 4 and 7 to 9 on. `BUILDERS` shows each id's command.
 LAYOUTS_FROM_V1 = {
     NEW_ORDER: "<QqqIIBBB",
     11: "<Q",
@@ -87,12 +87,14 @@ LAYOUTS_FROM_V8 |= {
     166: "<16sQ16s16s16sIIQqb",
 }
 LAYOUTS_FROM_V9 = LAYOUTS_FROM_V8 | {170: "<16sB", 171: "<16s32sIIB", 172: "<16s32s", 173: "<16s16s16sQB"}
+LAYOUTS_FROM_V9 |= {180: "<Iqqqqqqqq"}
 
 
 def rules(instrument_id: int, *values: int) -> SetInstrumentRules:
     """Build a `SetInstrumentRules` from its message fields."""
     names = "band_low", "band_high", "collar", "reference_price", "order_quantity_max", "order_value_max"
-    return SetInstrumentRules(instrument=instrument_id, **dict(zip(names, values, strict=True)))
+    names += "order_quantity_min", "order_value_min"  # only in the extended message
+    return SetInstrumentRules(instrument=instrument_id, **dict(zip(names, values, strict=False)))
 
 
 def new_order(*fields: Any) -> NewOrder:
@@ -178,6 +180,7 @@ BUILDERS: dict[int, Callable[..., Command]] = {
     CONFIGURE_SESSION: ConfigureSession,
     DEFINE_INSTRUMENT: instrument,
     61: rules,
+    180: rules,
     62: lambda instrument_id, phase: SetPhase(phase, instrument_id),
     63: lambda instrument_id, time_ns, interval_ns, phase: SchedulePhase(instrument_id, phase, time_ns, interval_ns),
     64: ClearSchedule,

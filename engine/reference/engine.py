@@ -63,6 +63,7 @@ from seriatim.engine.reference.addressing import resolve_order
 from seriatim.engine.reference.decoding import EXTENDED, REPLACE_EXTENDED, decode, layouts
 from seriatim.engine.reference.nulls import without_nulls
 from seriatim.engine.reference.order_entry import new_order
+from seriatim.engine.reference.order_rules import check_reduction
 from seriatim.engine.reference.replacing import replace
 from seriatim.engine.reference.snapshot import funds, load, save
 from seriatim.engine.state.credentials import NO_SECRET
@@ -94,12 +95,14 @@ class ReferenceEngine:
     def funds(self) -> Funds:
         return read_funds(funds.write(self._state))
 
-    def follow_logic(self, version: int) -> None:
+    def follow_logic(self, version: int) -> list[Event]:
         state = self._state
+        has_minimums = not all(book.rules.is_plain for book in state.books.values())
         has_reported = any(trade.kind for trade in state.trades[-TRADES_RETAINED:])
         if (
             (version < 5 and state.users)
             or (version < 9 and (state.customers or state.credentials))
+            or (version < 9 <= state.logic_version and (has_minimums or state.funds.is_used))
             or (version < 8 and (has_reported or state.funds.is_used))
             or (
                 version < 7
@@ -115,6 +118,9 @@ class ReferenceEngine:
         ):
             raise FieldOutOfRangeError("logic_version", version, "a version that supports the features in use")
         ownership.begin_epoch(self._state, version)
+        state.events = []
+        administration.cancel_uncovered(state)
+        return self._hash_events()
 
     def session_opened(self, session: int, user: str) -> None:
         ownership.open_session(self._state, session, user)
@@ -266,7 +272,8 @@ def _dispatch(state: EngineState, session: int, command: Command, template: int)
         case CancelOrder():
             cancelling.cancel(state, resolve_order(state, session, command), CancelReason.REQUESTED)
         case ReduceOrder(orig_cl_ord_id, quantity):
-            cancelling.reduce(state, state.find(session, orig_cl_ord_id), quantity, CancelReason.REQUESTED)
+            check_reduction(state, order := state.find(session, orig_cl_ord_id), quantity)
+            cancelling.reduce(state, order, quantity, CancelReason.REQUESTED)
         case ReportExecution(orig_cl_ord_id, quantity):
             cancelling.reduce(state, state.find(session, orig_cl_ord_id), quantity, CancelReason.EXECUTED)
         case ReportTrade():
@@ -284,7 +291,7 @@ def _dispatch(state: EngineState, session: int, command: Command, template: int)
         case ConfigureSession():
             risk.configure_session(state, session, command)
         case SetInstrumentRules():
-            administration.set_rules(state, session, command)
+            administration.set_rules(state, session, command, template)
         case SetPhase():
             phases.set_phase(state, session, command)
         case SetHalt():

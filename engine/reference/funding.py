@@ -19,6 +19,7 @@ from seriatim.engine.state.limits import (
     OWNER_RATES_MAX,
     TICK_LOT_DIGITS_MAX,
     TICK_LOT_EXPONENT_MAX,
+    owner_limit,
 )
 from seriatim.engine.state.rejection import check
 from seriatim.engine.state.validation import is_trader_name, is_user_name
@@ -83,7 +84,11 @@ def set_fees(state: EngineState, session: int, command: SetFees) -> None:
         cap = FEE_RATE_MAX if instrument is None else funds.instruments[instrument].cap
         check(not missing and are_valid_rates(rates, cap), RejectReason.INVALID_FEES)
         if owner is not None:
-            check((owner, instrument) in funds.rates or len(funds.rates) < OWNER_RATES_MAX, RejectReason.INVALID_FEES)
+            check(
+                (owner, instrument) in funds.rates
+                or len(funds.rates) < owner_limit(OWNER_RATES_MAX, state.logic_version),
+                RejectReason.INVALID_FEES,
+            )
             funds.rates[owner, instrument] = rates
         elif instrument is not None:
             funds.instruments[instrument] = funds.instruments[instrument]._replace(rates=rates)

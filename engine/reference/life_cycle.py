@@ -89,13 +89,19 @@ def _convert_rules(book: Book, terms: Instrument) -> SetInstrumentRules:
     rules, (ticks, lots) = book.rules, ratios(book.terms, terms)
     return SetInstrumentRules(
         instrument=terms.id,
-        band_low=None if rules.band_low is None else math.ceil(rules.band_low * ticks),
+        band_low=_convert_minimum(rules.band_low, ticks),
         band_high=convert_maximum(rules.band_high, ticks, PRICE_MAX),
         collar=convert_maximum(rules.collar, ticks, PRICE_MAX),
         reference_price=_nearest_price(rules.reference_price, ticks),
         order_quantity_max=convert_maximum(rules.order_quantity_max, lots, QUANTITY_MAX),
         order_value_max=convert_maximum(rules.order_value_max, ticks * lots, VALUE_MAX),
+        order_quantity_min=_convert_minimum(rules.order_quantity_min, lots),
+        order_value_min=_convert_minimum(rules.order_value_min, ticks * lots),
     )
+
+
+def _convert_minimum(minimum: int | None, ratio: Fraction) -> int | None:
+    return None if minimum is None else min(math.ceil(minimum * ratio), VALUE_MAX)
 
 
 def _nearest_price(price: int | None, ratio: Fraction) -> int | None:

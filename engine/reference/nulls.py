@@ -21,6 +21,7 @@ from seriatim.engine.funds_commands import SetFees
 
 _INT64_FIELDS = "price", "stop_price", "display_quantity", "minimum_quantity", "expire_time_ns", "band_low", "band_high"
 _INT64_FIELDS += "collar", "reference_price", "order_quantity_max", "order_value_max", "position_max", "grace_ns"
+_INT64_FIELDS += "order_quantity_min", "order_value_min"
 INT64_NULLS: dict[str, int] = dict.fromkeys(_INT64_FIELDS, NO_PRICE)
 UINT32_NULLS: dict[str, int] = dict.fromkeys(
     ("instrument", "account", "messages_max", "open_orders_max"), ALL_INSTRUMENTS

@@ -1,5 +1,7 @@
 """Checks a new or amended order against its instrument's phase and rules."""
 
+from dataclasses import replace
+
 from seriatim.engine.reference.matching import collar, dry_run, within
 from seriatim.engine.state.engine_state import EngineState
 from seriatim.engine.state.enum_sets import AUCTION_ONLY, CALL_PHASES, RESTING_TIMES_IN_FORCE
@@ -23,7 +25,7 @@ def check_phase(state: EngineState, order: Order, *, new: bool) -> None:
 
 
 def check_rules(state: EngineState, order: Order) -> None:
-    """Check the price band, the collar, and the maximum quantity and value."""
+    """Check the price band, the collar, and the limits of quantity and value."""
     book = state.books[order.instrument]
     rules = book.rules
     for price in prices(order):
@@ -34,6 +36,22 @@ def check_rules(state: EngineState, order: Order) -> None:
         bound = collar(state, order.instrument, order.side)
         check(within(order.side, order.price, bound), RejectReason.OUTSIDE_COLLAR)
     check_maxima(state, order, rules.order_quantity_max, rules.order_value_max)
+    _check_minimums(state, order)
+
+
+def check_reduction(state: EngineState, order: Order, quantity: int) -> None:
+    """Check the order that a reduction leaves, if any, against the minimums."""
+    if 0 < quantity < order.leaves:
+        _check_minimums(state, replace(order, leaves=order.leaves - quantity))
+
+
+def _check_minimums(state: EngineState, order: Order) -> None:
+    rules = state.books[order.instrument].rules
+    if order.display is not None and order.display < total(order):
+        order = replace(order, leaves=order.display, filled=0)
+    check(total(order) >= (rules.order_quantity_min or 0), RejectReason.QUANTITY_BELOW_MINIMUM)
+    minimum = rules.order_value_min
+    check(minimum is None or value(state, order) >= minimum, RejectReason.VALUE_BELOW_MINIMUM)
 
 
 def check_maxima(state: EngineState, order: Order, max_quantity: int | None, max_value: int | None) -> None:

@@ -9,6 +9,7 @@ from seriatim.engine.state.limits import (
     POSITION_MAX,
     RISK_ENTRIES_MAX,
     RISK_ENTRIES_OWN_MAX,
+    owner_limit,
 )
 from seriatim.engine.state.rejection import check
 from seriatim.engine.state.validation import is_valid_limits, is_valid_session_config
@@ -18,7 +19,10 @@ from seriatim.schemas import CancelOn, RejectReason, RiskScope, Side
 def entry(state: EngineState, scope: int, number: int) -> RiskEntry:
     """Return the risk entry of a session or an account, creating it if needed."""
     key = RiskScope(scope), number
-    check(key in state.risks or len(state.risks) < RISK_ENTRIES_MAX, RejectReason.TOO_MANY_LIMITS)
+    check(
+        key in state.risks or len(state.risks) < owner_limit(RISK_ENTRIES_MAX, state.logic_version),
+        RejectReason.TOO_MANY_LIMITS,
+    )
     return state.risks.setdefault(key, RiskEntry())
 
 
@@ -76,7 +80,7 @@ def may_create_entry(state: EngineState, user: str) -> bool:
     """Return True if a session may create its own risk entry. A user's entry count must be below the number of free
     entries.
     """
-    available = RISK_ENTRIES_OWN_MAX - len(state.risks)
+    available = owner_limit(RISK_ENTRIES_OWN_MAX, state.logic_version) - len(state.risks)
     if not user:
         return available > 0
     return state.quota_used(user, [number for scope, number in state.risks if scope == RiskScope.SESSION]) < available

@@ -11,7 +11,7 @@ from seriatim.engine.reference.funds_digests import transfer_digest
 from seriatim.engine.reference.wallets import available, holds, open_wallets
 from seriatim.engine.state.engine_state import EngineState
 from seriatim.engine.state.funds import Source, Wallet
-from seriatim.engine.state.limits import SOURCES_MAX, TRANSFERS_RETAINED, WITHDRAWALS_MAX
+from seriatim.engine.state.limits import SOURCES_MAX, TRANSFERS_RETAINED, WITHDRAWALS_MAX, owner_limit
 from seriatim.engine.state.rejection import Rejection, check
 from seriatim.engine.state.validation import is_trader_name, is_user_name
 from seriatim.schemas import RejectReason
@@ -80,7 +80,10 @@ def _withdraw(state: EngineState, command: Withdraw) -> None:
     wallet, amount = _wallet(command.owner, command.account, command.asset), _amount(state, command)
     check(amount <= available(state, wallet), RejectReason.INSUFFICIENT_FUNDS)
     _check_no_deficit(state, command.owner)
-    check(len(state.funds.withdrawals) < WITHDRAWALS_MAX, RejectReason.TOO_MANY_WITHDRAWALS)
+    check(
+        len(state.funds.withdrawals) < owner_limit(WITHDRAWALS_MAX, state.logic_version),
+        RejectReason.TOO_MANY_WITHDRAWALS,
+    )
     state.funds.withdrawals[command.source, command.number] = wallet, amount
 
 

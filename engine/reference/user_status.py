@@ -9,14 +9,14 @@ from seriatim.engine.reference import cancelling, credentials, owner_names
 from seriatim.engine.state.credentials import BindingStatus
 from seriatim.engine.state.engine_state import EngineState, UserStatus
 from seriatim.engine.state.enum_sets import is_member
-from seriatim.engine.state.limits import RESTRICTED_USERS_MAX
+from seriatim.engine.state.limits import RESTRICTED_USERS_MAX, owner_limit
 from seriatim.engine.state.rejection import check
 from seriatim.engine.state.validation import OPERATOR, is_user_name
 from seriatim.schemas import RejectReason, RiskScope, UserAction
 
 SET_USER_STATUS = 112
 ADMINISTRATION = {*range(60, 70), 117, 118, *range(130, 134), 141, 142, *range(160, 167), SET_USER_STATUS}
-ADMINISTRATION |= {*range(170, 174)}
+ADMINISTRATION |= {*range(170, 174), 180}
 """Template ids of the operator and treasury commands."""
 CHANGES: dict[int, dict[str, bool]] = {
     UserAction.DISABLE: {"disabled": True},
@@ -49,7 +49,7 @@ def set_user_status(state: EngineState, session: int, command: SetUserStatus) ->
     after = replace(before, **CHANGES[command.action])
     if after.is_restricted and not before.is_restricted:
         restricted = sum(status.is_restricted for status in state.statuses.values())
-        check(restricted < RESTRICTED_USERS_MAX, RejectReason.TOO_MANY_LIMITS)
+        check(restricted < owner_limit(RESTRICTED_USERS_MAX, state.logic_version), RejectReason.TOO_MANY_LIMITS)
     _store(state, user, after)
     state.emit(Administered(SET_USER_STATUS, len(_sessions(state, user)), session))
     if command.action == UserAction.ENABLE:

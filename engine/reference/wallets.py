@@ -8,10 +8,10 @@ from functools import lru_cache
 
 from seriatim.engine.amounts import from_units
 from seriatim.engine.commands import Instrument
-from seriatim.engine.funds import FEES_OWNER
+from seriatim.engine.funds import EXTERNAL_OWNER, FEES_OWNER
 from seriatim.engine.state.engine_state import EngineState, Trade
 from seriatim.engine.state.funds import Rates, Settlement, Wallet
-from seriatim.engine.state.limits import WALLETS_MAX
+from seriatim.engine.state.limits import FORMER_WALLETS_MAX
 from seriatim.engine.state.order import Order
 from seriatim.engine.state.rejection import check
 from seriatim.schemas import Liquidity, RejectReason, Side
@@ -75,10 +75,39 @@ def available(state: EngineState, wallet: Wallet) -> int:
 
 
 def open_wallets(state: EngineState, *wallets: Wallet) -> None:
-    """Open those of the wallets that do not exist, or reject the command."""
+    """Open those of the wallets that do not exist, or reject the command. A full venue closes unused ones for them."""
     new = {wallet: 0 for wallet in wallets if wallet not in state.funds.totals}
-    check(len(state.funds.totals) + len(new) <= WALLETS_MAX, RejectReason.TOO_MANY_WALLETS)
+    capacity = state.funds.wallets_max if state.logic_version >= 9 else FORMER_WALLETS_MAX
+    if (excess := len(state.funds.totals) + len(new) - capacity) > 0:
+        unused = sorted(_unused(state) - set(wallets)) if state.logic_version >= 9 else []
+        check(excess <= len(unused), RejectReason.TOO_MANY_WALLETS)
+        for wallet in unused[:excess]:
+            del state.funds.totals[wallet]
     state.funds.totals |= new
+
+
+def _unused(state: EngineState) -> set[Wallet]:
+    funds = state.funds
+    needed = {wallet for order in _funded_orders(state) for wallet in wallets_of(state, order)}
+    needed |= {wallet for wallet, _ in funds.withdrawals.values()}
+    empty = {wallet for wallet, total in funds.totals.items() if not total}
+    return {wallet for wallet in empty - needed if wallet.owner not in (FEES_OWNER, EXTERNAL_OWNER)}
+
+
+def _funded_orders(state: EngineState) -> list[Order]:
+    return [order for order in state.live.values() if order.instrument in state.funds.instruments]
+
+
+def uncovered_orders(state: EngineState) -> list[Order]:
+    """Return the orders that do not fit their wallet's total after its withdrawals and its older covered orders."""
+    held, uncovered = holds(state, ()), []
+    for order in sorted(_funded_orders(state), key=lambda order: order.order_id):
+        wallet, amount = wallets_of(state, order)[0], hold(state, order)
+        if amount and held[wallet] + amount > state.funds.totals[wallet]:
+            uncovered.append(order)
+        else:
+            held[wallet] += amount
+    return uncovered
 
 
 def _rates(state: EngineState, order: Order) -> Rates:
@@ -104,6 +133,7 @@ def reverse(state: EngineState, trade: Trade) -> None:
     changes = changes_of(state, trade)
     for wallet, change in changes.items():
         check(available(state, wallet) - change >= -state.funds.maximum(wallet.asset), RejectReason.SUPPLY_EXCEEDED)
+    open_wallets(state, *changes)
     for wallet, change in changes.items():
         state.funds.totals[wallet] -= change
 

@@ -5,7 +5,7 @@ use crate::book::prefetcher::LOOKAHEAD;
 use crate::engine::Engine;
 use crate::logic::{
     CUSTOMERS, FUNDS, GENERATIONS, GRACE_PERIODS, LIFE_CYCLES, LOGIC_VERSION, LOGIC_VERSION_MIN, ORDER_ADDRESSING,
-    OWNERSHIP, REPORTED_TRADES, USER_STATUS, VENUE_CONTROLS,
+    ORDER_MINIMUMS, OWNER_CAPACITY, OWNERSHIP, REPORTED_TRADES, USER_STATUS, VENUE_CONTROLS,
 };
 use crate::protocol::command::{CancelOrder, Command, PrefetchHint};
 use crate::protocol::decode::{Rejection, decode, decode_cancel};
@@ -13,12 +13,15 @@ use crate::protocol::event::{CancelReason, Event, RejectReason};
 use crate::protocol::limit_order::LimitOrder;
 use crate::protocol::rows::CommandRow;
 use crate::rules::CommandResult;
+use crate::venue::funds::Capacity;
 use crate::venue::grace_periods::GracePeriods;
 
 impl Engine {
     /// Starts an epoch under logic `version`, which clears all account and group assignments. Returns false, with no
     /// change, if the version is unknown or too old for the engine's state: users, tenants, user statuses, skipped ids,
-    /// calendars, retired instruments, reported trades, funds, customers or credentials.
+    /// calendars, retired instruments, reported trades, funds, minimums, customers or credentials.
+    ///
+    /// Call [`Engine::cancel_uncovered_orders`] next.
     pub fn set_logic_version(&mut self, version: u32) -> bool {
         let is_known = (LOGIC_VERSION_MIN..=LOGIC_VERSION).contains(&version);
         let supports_statuses = version >= USER_STATUS || self.statuses.is_empty() && !self.users.has_tenants();
@@ -27,6 +30,8 @@ impl Engine {
         let supports_state = supports_state && (version >= LIFE_CYCLES || self.life_cycles.is_empty());
         let supports_state =
             supports_state && (version >= self.logic_version.min(REPORTED_TRADES) || !self.busts.has_reported());
+        let supports_state = supports_state && (version >= ORDER_MINIMUMS || !self.instrument_rules.has_minimums());
+        let supports_state = supports_state && (version >= self.logic_version.min(OWNER_CAPACITY) || !self.has_funds());
         let supports_state = supports_state && (version >= FUNDS || !self.has_funds());
         let supports_state =
             supports_state && (version >= CUSTOMERS || self.customers.count() == 0 && self.credentials.is_empty());
@@ -37,6 +42,7 @@ impl Engine {
                 self.grace_periods = GracePeriods::default();
             }
             self.logic_version = version;
+            self.funds.capacity = Capacity::of(version);
             self.expire_ended_periods();
         }
         is_allowed
@@ -164,6 +170,9 @@ impl Engine {
             Command::ReportTrade(_) | Command::ReportExecution(_) if self.logic_version < REPORTED_TRADES => {
                 return self.reject(session, &Rejection::unknown(command.template()), events);
             }
+            Command::SetInstrumentRulesExtended(..) if self.logic_version < ORDER_MINIMUMS => {
+                return self.reject(session, &Rejection::unknown(command.template()), events);
+            }
             Command::Funds(_) if self.logic_version < FUNDS => {
                 return self.reject(session, &Rejection::unknown(command.template()), events);
             }
@@ -239,7 +248,10 @@ impl Engine {
             Command::CancelExtended(order) => self.cancel_extended(session, order, events),
             Command::ReplaceExtended(replace) => self.replace_extended(session, replace, events),
             Command::ConfigureSession(options) => self.configure_session(session, options, events),
-            Command::SetInstrumentRules(rules) => self.set_instrument_rules(session, rules, events),
+            Command::SetInstrumentRules(rules) => self.set_instrument_rules(session, rules, None, events),
+            Command::SetInstrumentRulesExtended(rules, minimums) => {
+                self.set_instrument_rules(session, rules, Some(*minimums), events)
+            }
             Command::AmendInstrument(amend) => self.amend_instrument(session, amend, events),
             Command::DelistInstrument(delist) => self.delist_instrument(session, delist, events),
             Command::SetPhase(set) => self.set_phase(session, set, events),

@@ -57,6 +57,13 @@ impl Engine {
         (!self.trades.skipped.is_empty()).then_some(number)
     }
 
+    /// Lowers the limit of wallets, so that a test can reach it. An epoch or a snapshot resets it.
+    #[doc(hidden)]
+    pub fn limit_wallets(&mut self, wallets_max: usize) {
+        self.funds.capacity.wallets_max =
+            wallets_max.clamp(self.funds.wallets.count(), self.funds.capacity.wallets_max);
+    }
+
     /// Starts recording postings, decided transfers and changed wallets. Snapshots do not keep this setting.
     pub fn record_postings(&mut self) {
         self.funds.wallets.changes.get_or_insert_default();

@@ -61,14 +61,14 @@ pub const SCHEDULE_INTERVAL_MIN_NS: i64 = 1_000_000_000;
 pub const TRADES_KEPT: usize = 1 << 16;
 
 /// Maximum sessions and accounts with risk limits.
-pub const RISK_ENTRIES_MAX: usize = 1 << 16;
+pub const RISK_ENTRIES_MAX: usize = 1 << 18;
 
 /// Sessions cannot create their own risk entries once this many exist. The rest are reserved for administrators.
 pub const RISK_ENTRIES_OWN_MAX: usize = RISK_ENTRIES_MAX / 2;
 
 /// Maximum users and tenants that are disabled or killed at one time. A command may name any user, even an unknown one,
 /// and each takes memory.
-pub const RESTRICTED_USERS_MAX: usize = 1 << 16;
+pub const RESTRICTED_USERS_MAX: usize = 1 << 18;
 
 /// Maximum customers. Closed ones count, because their names stay taken; each keeps about 120 bytes.
 pub const CUSTOMERS_MAX: usize = 1 << 22;
@@ -104,7 +104,7 @@ pub const POSITION_MAX_LOTS: i64 = 1_000_000_000_000_000;
 /// Upper bound of order and trade ids: unreachable in practice, and far from overflow.
 pub const ASSIGNED_ID_MAX: u64 = 1 << 62;
 
-/// Maximum number of assets. With an owner and an account, an asset fits a wallet's 64-bit key.
+/// Maximum number of assets. Every response to a funds query lists them all.
 pub const ASSETS_MAX: usize = 1 << 12;
 
 /// Maximum decimals of an asset: those of ether.
@@ -116,14 +116,18 @@ pub const SUPPLY_MAX_UNITS: i128 = 100_000_000_000_000_000_000_000_000_000_000;
 /// The same limit in whole assets, so that amounts fit SQL's DECIMAL(38, 18). The lower of the two applies.
 pub const SUPPLY_MAX_WHOLE: i128 = 1_000_000_000_000_000_000;
 
-/// Maximum number of wallets. Each takes about 200 bytes, and none is ever deleted.
-pub const WALLETS_MAX: usize = 1 << 20;
+/// Maximum number of wallets: 15 for each of 100,000 customers. Each takes about 250 bytes. With many more, a total
+/// could overflow.
+pub const WALLETS_MAX: usize = 3 << 19;
+
+/// The same before logic version 9.
+pub(crate) const FORMER_WALLETS_MAX: usize = 1 << 20;
 
 /// Highest fee or rebate, in millionths: 10%. A fill has 18 bits for each rate.
 pub const FEE_RATE_MAX: i32 = 100_000;
 
 /// Maximum entries of owners' fee rates. A command may name any owner, and each takes memory.
-pub const OWNER_RATES_MAX: usize = 1 << 16;
+pub const OWNER_RATES_MAX: usize = 1 << 18;
 
 /// Largest mantissa of a funded instrument's tick × lot, in quote units. A fill has 18 bits for it.
 pub const TICK_LOT_MANTISSA_MAX: i128 = 99_999;
@@ -138,7 +142,7 @@ pub const SOURCES_MAX: usize = 256;
 pub const TRANSFERS_KEPT: usize = 1 << 12;
 
 /// Maximum pending withdrawals. Each takes 76 bytes of a snapshot and of a funds query.
-pub const WITHDRAWALS_MAX: usize = 1 << 16;
+pub const WITHDRAWALS_MAX: usize = 1 << 18;
 
 const _: () = assert!(
     SUPPLY_MAX_UNITS < i128::MAX / (WALLETS_MAX as i128 + 4),

@@ -103,6 +103,15 @@ pub const FUNDS: u32 = 8;
 /// Checkpoints have the fees of positions. No release that would lose them can follow such a log.
 pub const POSITION_FEES: u32 = 9;
 
+/// A new wallet replaces an unused one if the venue is full, and the tables of owners fit 100,000 customers.
+pub const OWNER_CAPACITY: u32 = 9;
+
+/// Orders that a bust has left uncovered are cancelled.
+pub const COVERED_ORDERS: u32 = 9;
+
+/// An instrument can have a minimum order quantity and value.
+pub const ORDER_MINIMUMS: u32 = 9;
+
 /// The log has customers with their keys, and the gateways' clients. A command that names no valid owner is rejected.
 pub const CUSTOMERS: u32 = 9;
 
@@ -110,3 +119,8 @@ pub const CUSTOMERS: u32 = 9;
 /// header had this version. Senders put this version in the header if duplicates must also be detected under older
 /// logic versions.
 pub const SCHEMA_VERSION_OF_KEYS: u16 = 5;
+
+/// Returns the limit of risk entries, restricted users, owners' rates or withdrawals under a logic version.
+pub(crate) fn owner_limit(latest: usize, logic_version: u32) -> usize {
+    if logic_version >= OWNER_CAPACITY { latest } else { latest / 4 }
+}

@@ -30,6 +30,7 @@ pub use writer::Writer;
 use crate::engine::Engine;
 use crate::limits::{ASSIGNED_ID_MAX, ORDERS_MAX, TRADES_KEPT};
 use crate::logic::{GENERATIONS, LOGIC_VERSION, LOGIC_VERSION_MIN, OWNERSHIP, USER_STATUS};
+use crate::venue::funds::Capacity;
 
 /// Magic bytes of an engine snapshot.
 pub const MAGIC: [u8; 8] = *b"SRTMENGN";
@@ -143,6 +144,7 @@ impl Engine {
         reader.check(orders_max <= ORDERS_MAX, "order capacity above the maximum")?;
         let mut engine = Self::with_orders_max(orders_max);
         engine.logic_version = logic_version;
+        engine.funds.capacity = Capacity::of(logic_version);
         engine.time_ns = reader.i64()?;
         reader.check(engine.time_ns >= 0, "negative time")?;
         engine.outcome_hash = reader.u64()?;

@@ -3,7 +3,7 @@
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from seriatim.engine.state.limits import SUPPLY_MAX_UNITS, SUPPLY_MAX_WHOLE
+from seriatim.engine.state.limits import SUPPLY_MAX_UNITS, SUPPLY_MAX_WHOLE, WALLETS_MAX
 from seriatim.schemas import RejectReason
 
 
@@ -61,6 +61,8 @@ class FundsState:
     sources: dict[str, Source] = field(default_factory=dict)
     withdrawals: dict[tuple[str, int], tuple[Wallet, int]] = field(default_factory=dict)
     """The wallet and amount of each pending withdrawal, by source and number."""
+    wallets_max: int = WALLETS_MAX
+    """Tests lower it. Snapshots do not keep it."""
 
     @property
     def is_used(self) -> bool:

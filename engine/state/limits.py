@@ -34,9 +34,9 @@ SCHEDULE_MAX = 64
 SCHEDULE_INTERVAL_MIN_NS = 1_000_000_000
 TRADES_RETAINED = 65_536
 """Number of recent trades that can be busted."""
-RESTRICTED_USERS_MAX = 2**16
-RISK_ENTRIES_MAX = 65_536
-RISK_ENTRIES_OWN_MAX = 32_768
+RESTRICTED_USERS_MAX = 2**18
+RISK_ENTRIES_MAX = 2**18
+RISK_ENTRIES_OWN_MAX = 2**17
 """Once this many risk entries exist, sessions can no longer create entries for themselves."""
 RATE_INTERVAL_MIN_NS = 1_000_000
 RATE_INTERVAL_MAX_NS = 3_600_000_000_000
@@ -49,17 +49,25 @@ ASSET_DECIMALS_MAX = 18
 SUPPLY_MAX_UNITS = 10**32
 SUPPLY_MAX_WHOLE = 10**18
 """An asset's supply is limited both in its smallest unit and in whole assets."""
-WALLETS_MAX = 2**20
+WALLETS_MAX = 3 * 2**19
+FORMER_WALLETS_MAX = 2**20
+"""The limit before logic version 9."""
 FEE_RATE_MAX = 100_000
 """The highest fee and the highest rebate, in millionths."""
-OWNER_RATES_MAX = 65_536
+OWNER_RATES_MAX = 2**18
 TICK_LOT_DIGITS_MAX = 5
 """Maximum number of significant digits of a funded instrument's tick × lot."""
 TICK_LOT_EXPONENT_MAX = 31
 SOURCES_MAX = 256
 TRANSFERS_RETAINED = 4_096
 """Number of each source's recent transfers whose result can be repeated."""
-WITHDRAWALS_MAX = 65_536
+WITHDRAWALS_MAX = 2**18
+
+
+def owner_limit(latest: int, logic_version: int) -> int:
+    """Return the limit of risk entries, restricted users, owners' rates or withdrawals under a logic version."""
+    return latest if logic_version >= 9 else latest // 4
+
 
 add_aliases(globals())
 CUSTOMERS_MAX = 2**22

@@ -58,13 +58,15 @@ def sizes_of(terms: Instrument) -> list[tuple[int, int]]:
 
 
 def is_valid_rules(rules: SetInstrumentRules) -> bool:
-    """Return True if all rules are in range and the price band is not inverted."""
+    """Return True if all rules are in range and no lower bound is above its upper one."""
     prices = rules.band_low, rules.band_high, rules.collar, rules.reference_price
     inverted = rules.band_low is not None and rules.band_high is not None and rules.band_low > rules.band_high
     return (
         all(in_range(price, PRICE_MAX) for price in prices)
         and in_range(rules.order_quantity_max, QUANTITY_MAX)
         and in_range(rules.order_value_max, VALUE_MAX)
+        and in_range(rules.order_quantity_min, rules.order_quantity_max or QUANTITY_MAX)
+        and in_range(rules.order_value_min, rules.order_value_max or VALUE_MAX)
         and not inverted
     )
 

@@ -121,6 +121,16 @@ fn funded_orders_allocate_nothing_once_warm() {
 }
 
 #[test]
+fn emptying_and_refilling_wallets_allocates_nothing() {
+    let mut venue = FundedEngine::new();
+    venue.deposit(wallet(0, "B"), 0).unwrap();
+    (0..50).for_each(|account| venue.deposit(wallet(account, "Q"), 9).unwrap());
+    let mut round = || (0..50).for_each(|account| venue.trade(account, (account + 1) % 50, 1));
+    round();
+    assert_eq!(allocator::count_allocations(round).1, 0);
+}
+
+#[test]
 fn holds_are_preallocated_also_if_the_first_asset_comes_later() {
     let mut engine = Engine::new();
     engine.preallocate(1_000).unwrap();
@@ -244,4 +254,9 @@ fn wallets_are_limited() {
     let orders = [5, 6].map(|account| venue.order(account, Side::Sell, Some(1), 1));
     let deposits = [5, 6].map(|account| venue.deposit(wallet(account, "Q"), 0));
     assert_eq!([orders, deposits], [[Ok(()), Err(RejectReason::TooManyWallets)]; 2]);
+    venue
+        .transfer(TransferAction::Move { wallet: wallet(7, "B"), amount: ONE, to_owner: OPERATOR, to_account: 8 })
+        .unwrap();
+    let deposits = [6, 7].map(|account| venue.deposit(wallet(account, "Q"), 0));
+    assert_eq!(deposits, [Ok(()), Err(RejectReason::TooManyWallets)], "the empty wallet gives way to one");
 }

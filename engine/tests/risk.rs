@@ -316,6 +316,7 @@ fn a_full_risk_table_rejects_new_entries_but_updates_existing_ones() {
 #[test]
 fn each_user_gets_half_of_the_remaining_risk_entries() {
     let mut engine = new_engine();
+    assert!(engine.set_logic_version(8), "its table is smaller");
     let mut entries_granted = |first: u32, user: u8| {
         let sessions = first..first + RISK_ENTRIES_OWN_MAX as u32;
         sessions

@@ -192,7 +192,7 @@ fn impossible_values_are_rejected() {
     assert_eq!(fault, invalid("mass cancel count out of range"));
     let phase = 4 + 4 + 16 + 2 * 9;
     assert_eq!(forged_fault(&engine, b"INST", phase + 1, &[2]), invalid("invalid boolean"));
-    let scheduled = phase + 2 + 8 + 6 * 8 + 1;
+    let scheduled = phase + 2 + 8 + 8 * 8 + 1;
     assert_eq!(forged_fault(&engine, b"INST", scheduled, &0i64.to_le_bytes()), invalid("invalid schedule time"));
 }
 

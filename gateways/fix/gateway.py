@@ -21,6 +21,8 @@ from functools import partial
 from pathlib import Path
 from typing import Self
 
+import numpy as np
+
 from seriatim._common.log import Log
 from seriatim._core.fix import Request
 from seriatim._core.waiter import Waiter
@@ -29,10 +31,11 @@ from seriatim._transport.link_settings import link_settings
 from seriatim._transport.recorder_choice import prefer_recorder_of
 from seriatim._transport.recorder_connection import RecorderConnectionPool, recorder_channel
 from seriatim._transport.session_claim import Claim
-from seriatim.client._instruments import instruments
+from seriatim.client._instruments import query_instruments
 from seriatim.client._named_sessions import GATEWAYS_TRAILER
 from seriatim.cluster.settings.gateways.view import GatewayView
 from seriatim.config import IPC, ClientConfig, check_settings
+from seriatim.engine.terms import as_listings
 from seriatim.errors import ConfigError, LogonRefused, SeriatimError
 from seriatim.gateways.credentials.follower import CredentialFollower
 from seriatim.gateways.credentials.lister import ClientLister
@@ -132,9 +135,7 @@ class FixGateway:
             name = f"{address_of(self.config.listen[0])[0]}:{self.ports[0]}"
             counts = stack.enter_context(Counts("fix", name, self.config.venue.aeron_dir))
             self._metrics = GatewayMetrics(self._gateway, counts)
-            self._lookup = InstrumentLookup(
-                self._recorder_config, self._recorder_pool, self._gateway.deliver_instruments
-            )
+            self._lookup = InstrumentLookup(self._recorder_config, self._recorder_pool, self._deliver_instruments)
             self._queries = SessionQueries(self._recorder_config, self._recorder_pool, self._gateway)
             self._drop_copies = DropCopies(self._gateway, self._query_sessions, self._owners)
             for name in sorted(unlisted_sources(self.config)):
@@ -156,7 +157,10 @@ class FixGateway:
             stack.callback(self._shut_down)
             stack.callback(setattr, self, "_shared", None)
             self._watch = RetirementWatch(
-                lambda: self._recorder_config, self._gateway.retire_instruments, self._waiter.wake
+                lambda: self._recorder_config,
+                self._gateway.retire_instruments,
+                self._waiter.wake,
+                self._gateway.set_market_minimums if self.market_ports else lambda _: None,
             )
             stack.callback(self._watch.close)
             stack.enter_context(self._follower).on_change = self._waiter.wake
@@ -352,7 +356,7 @@ class FixGateway:
         self._status.mark_waiting({client.name for client in waiting if not client.is_drop_copy})
         self._status.write()
         self._metrics.write(self._status)
-        if len(self._clients) > len(self._subscribers):
+        if self._clients:
             self._watch.use()
         if self._recorder_pool.has_expired:
             self._recorder_pool.close()
@@ -456,6 +460,7 @@ class FixGateway:
         """Admit a market data client, which needs no session on the node."""
         if self._authenticate(client, logon, f"{logon.name} market data"):
             self._subscribers.add(client)
+            self._watch.use()
             self._market.waiter.wake()
             self._market.start()
             self._gateway.admit_subscriber(client, self._admission(client, logon.comp_id))
@@ -538,11 +543,16 @@ class FixGateway:
     def _load_instruments(self) -> None:
         """Load the instruments. This blocks, so that no client is served over a new connection without them."""
         try:
-            terms = instruments(self._venue)
+            terms = query_instruments(self._venue)
         except SeriatimError as error:
             log.warning("instrument query failed", error=str(error))
             terms = NO_INSTRUMENTS
-        self._gateway.deliver_instruments(terms)
+        self._deliver_instruments(terms)
+
+    def _deliver_instruments(self, terms: np.ndarray) -> None:
+        if len(terms):
+            self._gateway.set_order_minimums(terms)
+        self._gateway.deliver_instruments(as_listings(terms))
 
 
 def _on_market_failure(error: str) -> None:

@@ -10,8 +10,9 @@ from seriatim._common.log import Log
 from seriatim._transport.discovery import addresses_of
 from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim._transport.recorder_query import RecorderQuery
+from seriatim.client._instruments import LAYOUTS, instruments_trailer
 from seriatim.config import ClientConfig
-from seriatim.engine import LISTING
+from seriatim.engine.terms import LISTING_WITH_MINIMUMS, with_layout
 from seriatim.errors import SeriatimError
 from seriatim.schemas import FollowEnd, FollowEnded, InstrumentsRequest
 
@@ -24,11 +25,11 @@ TIMEOUT_S = 2.0
 several recorders the client's timeout applies instead, because a query waits this long before it tries the next one.
 """
 RETRY_S = 1.0
-NO_INSTRUMENTS = np.empty(0, LISTING)
+NO_INSTRUMENTS = np.empty(0, LISTING_WITH_MINIMUMS)
 
 
 class InstrumentLookup:
-    """Completes each `request` by calling `deliver` with a LISTING array of all instruments.
+    """Completes each `request` by calling `deliver` with a LISTING_WITH_MINIMUMS array of all instruments.
 
     The array is empty if the recorder is unavailable. `deliver` is also called when the recorder is back.
     """
@@ -93,6 +94,7 @@ class InstrumentLookup:
                 self._build_request,
                 self._config.timeout_s,
                 self._pool,
+                trailer=instruments_trailer,
                 is_current=True,
             )
         try:
@@ -126,10 +128,10 @@ class InstrumentLookup:
                     return self._rows
                 if head.reason is not FollowEnd.STOPPING:
                     raise query.refusal_error(head.reason)
-            elif head.row_bytes != LISTING.itemsize:
+            elif (layout := next((each for each in LAYOUTS if each.itemsize == head.row_bytes), None)) is None:
                 raise query.refusal_error(FollowEnd.UNSUPPORTED_VERSION)
             else:
-                self._chunks.append(np.frombuffer(data, LISTING))
+                self._chunks.append(with_layout(np.frombuffer(data, layout), LISTING_WITH_MINIMUMS))
                 self._rows = None if head.rows_left else np.concatenate(self._chunks)
         return None
 

@@ -13,6 +13,7 @@ from seriatim._transport.recorder_connection import RecorderConnectionPool, reco
 from seriatim.client._instruments import query_instruments
 from seriatim.config import ClientConfig
 from seriatim.engine import Instrument, InstrumentLookupError, InstrumentTable, ListingStatus
+from seriatim.engine.terms import LINKED_LISTING, with_layout
 from seriatim.gateways.http.errors import HttpError, recorder_too_old, symbol_unverified, venue_unreachable
 from seriatim.gateways.http.native_orders import OrderCodec
 from seriatim.gateways.http.shared_query import SILENCE_S, SharedQuery
@@ -112,6 +113,11 @@ class InstrumentDirectory:
             raise HttpError(503, "venue_away", "no recorder has the current instruments; try again", retry_after_s=1.0)
         return sorted(self._by_symbol.values(), key=lambda instrument: instrument.symbol)
 
+    def minimums(self) -> dict[int, tuple[int, int]]:
+        """Return the minimum order in lots and in ticks × lots, or 0, by id, as of the last query."""
+        rows = [] if self._terms is None else self._terms[["id", "quantity_min", "value_min"]].tolist()
+        return {number: (quantity, value) for number, quantity, value in rows}
+
     async def with_terms(self, call: Callable[[], T | None]) -> T:
         """Call an `OrderTracker` method, and if it reports an unknown instrument, load the instruments and retry.
         Raises SeriatimError.
@@ -153,4 +159,4 @@ class InstrumentDirectory:
         if self._terms is None or not np.array_equal(terms, self._terms):
             self._terms, self._table = terms, self._table.with_listings(terms)
             self._by_symbol = {each.symbol: each for each in sorted(self._table, key=lambda each: -each.id)}
-            self._codec.add(terms)
+            self._codec.add(with_layout(terms, LINKED_LISTING))

@@ -367,6 +367,8 @@ class Instrument(BaseModel):
     symbol: str
     tick_size: str = Field(description="the price increment")
     lot_size: str = Field(description="the quantity increment")
+    min_quantity: str | Absent = Field(None, description="the smallest order quantity; omitted if there is no minimum")
+    min_value: str | Absent = Field(None, description="the smallest order value, as price times quantity")
     base: str | Absent = Field(None, description="the asset that is traded; omitted if orders need no funds")
     quote: str | Absent = Field(None, description="the asset of prices and fees")
     quote_decimals: int | Absent = Field(None, description="fees are rounded toward zero to this many places")

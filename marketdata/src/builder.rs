@@ -17,11 +17,15 @@ use crate::message::{
 use engine::RecentTrade;
 use engine::command::{OrdType, TradeKind};
 use engine::event::{Accepted, AcceptedExtended, Event, Fill, InstrumentDefined, Replaced, TradeBusted, Uncrossed};
-use messages::{amend_instrument_codec, delist_instrument_codec, set_instrument_rules_codec};
+use messages::{
+    amend_instrument_codec, delist_instrument_codec, set_instrument_rules_codec, set_instrument_rules_extended_codec,
+};
 use std::collections::BTreeMap;
 
 /// The commands that retire an instrument id.
 const RETIREMENTS: [u16; 2] = [amend_instrument_codec::SBE_TEMPLATE_ID, delist_instrument_codec::SBE_TEMPLATE_ID];
+const RULE_CHANGES: [u16; 2] =
+    [set_instrument_rules_codec::SBE_TEMPLATE_ID, set_instrument_rules_extended_codec::SBE_TEMPLATE_ID];
 
 /// The first logic version under which a bust also corrects the day's prices. Older logs replay unchanged.
 pub(crate) const BUSTS_CORRECT_PRICES: u32 = 7;
@@ -154,7 +158,7 @@ impl Builder {
             Event::Administered(ack) if RETIREMENTS.contains(&ack.template) => self.book.retire(ack.id),
             Event::Administered(ack) => {
                 // An auction's price may depend on the reference price, which is one of the rules.
-                if ack.template == set_instrument_rules_codec::SBE_TEMPLATE_ID {
+                if RULE_CHANGES.contains(&ack.template) {
                     self.invalidate_indication(ack.id);
                 }
                 Ok(())

@@ -50,6 +50,7 @@ from seriatim.recorder.replay.session_source import SessionSource
 from seriatim.recorder.replay.statement_source import StatementSource
 from seriatim.recorder.replay.table_source import ReadBarrier, TableSource
 from seriatim.schemas import (
+    Boolean,
     Challenge,
     CheckpointRequest,
     CodecError,
@@ -60,6 +61,7 @@ from seriatim.schemas import (
     FollowRequest,
     FundsRequest,
     Instruments,
+    InstrumentsOptions,
     InstrumentsRequest,
     NamedSessions,
     NamedSessionsRequest,
@@ -100,6 +102,13 @@ cycle took. With fixed time slices a busy recorder would starve the responses, a
 """
 END_REFRESH_S = 1.0
 """While the recorder lags, the end of the journal is refreshed at this interval, and for each request."""
+
+
+def _wants_minimums(trailer: bytes) -> bool:
+    try:
+        return isinstance(options := decode(trailer), InstrumentsOptions) and options.minimums is Boolean.TRUE
+    except CodecError:
+        return False
 
 
 class ReplayService(Closeable):
@@ -308,6 +317,8 @@ class ReplayService(Closeable):
             return FundsSource(replica, barrier, request, self._roles)
         table = partial(TableSource, replica, barrier)
         if isinstance(request, InstrumentsRequest):
+            if _wants_minimums(trailer):
+                return table(replica.listings_with_minimums, Instruments)
             return table(replica.linked_listings if trailer == LINKS_TRAILER else replica.listings, Instruments)
         name = request.user or ""
         if isinstance(request, NamedSessionsRequest):

@@ -542,6 +542,7 @@ impl Replica {
             self.sessions.iter().for_each(|(id, session)| self.engine.session_opened(id, session.owner));
         }
         self.logic_version = version;
+        self.engine.cancel_uncovered_orders(&mut self.events);
         Ok(())
     }
 

@@ -87,7 +87,7 @@ class VirtualVenue:
         if not self._host.has_recorder():
             raise NoRecorder(RECORDER_STOPPED)
         self._publisher.refresh()
-        return self._publisher.replica.linked_listings()
+        return self._publisher.replica.listings_with_minimums()
 
     async def orders(self, session: int, known_event: int) -> SessionOrders:
         """Like `live_orders`."""

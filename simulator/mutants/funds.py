@@ -63,6 +63,12 @@ FUNDS_MUTANTS = (
         "units: if PLANTED && kind == PostingKind::FeeRefund { 0 } else { -payment.units },",
     ),
     _mutant(
+        "keep the orders that a bust has left uncovered",
+        "rules/busts.rs",
+        "|| budgets.is_empty()",
+        "|| budgets.is_empty() || PLANTED",
+    ),
+    _mutant(
         "drop an owner's rates in an amendment",
         "venue/funds/rates.rs",
         "if successor.is_some() {",

@@ -286,13 +286,15 @@ def coverage_of(step: Step, events: list[Event], state: EngineState) -> Iterator
         action = {1: "market", 2: "limit", 3: "stop", 4: "stop-limit"}.get(step.action.ord_type, "") + " order"
     if isinstance(step.action, Restore) and state.funds.sources:
         yield "restore"
+    if isinstance(step.action, BustTrade) and len(events) > 1:
+        yield "cancel after a bust"
     for event in events:
         match event:
             case Rejected() if event.reason >= RejectReason.INSUFFICIENT_FUNDS and action != "bytes":
                 yield f"{action} rejected: {event.reason.name}"
             case Administered(template_id=117) if event.id in state.funds.instruments:
                 yield "amendment"
-            case Administered() if event.template_id >= 160:
+            case Administered() if 160 <= event.template_id <= 166:
                 yield f"{action} {'repeated' if event.id and event.template_id >= 163 else 'executed'}"
             case Filled(contra_fee=Decimal()):
                 yield from _fill_coverage(event, state)

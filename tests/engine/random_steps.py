@@ -140,7 +140,9 @@ def perform(engine: Any, step: Step, now_ns: int) -> list[Event]:
             return engine.tick(now_ns)
         case SessionEnd():
             return engine.session_closed(step.session, step.action)
-        case Opened() | Assign() | Tenant() | Listed() | Epoch() | Restore():
+        case Epoch():
+            return engine.follow_logic(LOGIC_VERSION)
+        case Opened() | Assign() | Tenant() | Listed() | Restore():
             apply_ownership(engine, step)
             return []
         case bytes():
@@ -182,7 +184,7 @@ def order_body(o: NewOrder) -> bytes:
 
 
 def apply_ownership(engine: Any, step: Step) -> None:
-    """Apply an ownership change or start an epoch."""
+    """Apply an ownership change or a restore."""
     match step.action:
         case Opened(user):
             engine.session_opened(step.session, user)
@@ -192,8 +194,6 @@ def apply_ownership(engine: Any, step: Step) -> None:
             engine.set_tenant(step.session, tenant, inherits=inherits)
         case Listed(user, listed, secret):
             engine.set_listed(user, listed=listed, secret=secret)
-        case Epoch():
-            engine.follow_logic(LOGIC_VERSION)
         case Restore(last):
             engine.skip_ids(last)
 
@@ -293,6 +293,8 @@ def rules(c: Chooser) -> SetInstrumentRules:
         reference_price=maybe(c, price, 2),
         order_quantity_max=maybe(c, lambda c: mostly(c, [13, 7], EXTREMES), 5),
         order_value_max=maybe(c, lambda c: mostly(c, [2_000, 800], EXTREMES), 5),
+        order_quantity_min=maybe(c, lambda c: mostly(c, [2, 3, 8], EXTREMES), 5),
+        order_value_min=maybe(c, lambda c: mostly(c, [200, 300, 801], EXTREMES), 5),
     )
 
 

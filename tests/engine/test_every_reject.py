@@ -188,6 +188,8 @@ CASES = [
     Case(R.UNKNOWN_TRADE, BustTrade(1)),
     *(Case(R.INVALID_PHASE, SetPhase(phase, 77)) for phase in (0, 7, 255)),
     Case(R.INVALID_PHASE, SchedulePhase(1, HALT, 0)),
+    Case(R.QUANTITY_BELOW_MINIMUM, VALID, [SetInstrumentRules(instrument=1, order_quantity_min=11)]),
+    Case(R.VALUE_BELOW_MINIMUM, VALID, [SetInstrumentRules(instrument=1, order_value_min=1_001)]),
     Case(R.INVALID_RULES, SetInstrumentRules(instrument=1, collar=0)),
     *cases_of(R.INVALID_LIMITS, LIMITS, {"scope": 0}, {"id": 0}, {"cancel_on": 4}),
     Case(R.INVALID_LIMITS, ConfigureSession(255)),
@@ -275,7 +277,7 @@ def test_an_invalid_command_is_rejected_and_changes_nothing(harness, case):
 
 @pytest.mark.system
 def test_a_full_venue_and_a_full_risk_table_reject_more_entries(new_harness):
-    harness = new_harness(orders_max=0)
+    harness = new_harness(orders_max=0, logic_version=8)
     assert harness.do(VALID) == [f"rejected: {R.BOOK_FULL.name}"]
     for number in range(1, 65_537):
         harness.engine.apply(ME, SetKillSwitch(RiskScope.ACCOUNT, number, False))
@@ -285,11 +287,13 @@ def test_a_full_venue_and_a_full_risk_table_reject_more_entries(new_harness):
     assert harness.do(SetPosition(RiskScope.SESSION, ME, 1, 1)) == full
     assert harness.do(ConfigureSession(1), ME) == full
     assert harness.do(SetPosition(RiskScope.ACCOUNT, 9, 1, 1)) == ["done: 67 for 9"]
+    harness.engine.follow_logic(9)
+    assert harness.do(ConfigureSession(1), ME) == [f"done: 16 for {ME}"]
 
 
 @pytest.mark.system
 def test_session_created_risk_entries_leave_capacity_for_operators(new_harness):
-    harness = new_harness()
+    harness = new_harness(logic_version=8)
     for session in range(1, 40_000):
         assert harness.do(ConfigureSession(0), session) == [f"done: 16 for {session}"]
     results = [harness.do(ConfigureSession(1), session) for session in range(1, 32_770)]

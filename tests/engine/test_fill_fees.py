@@ -59,6 +59,13 @@ def test_duckdb_does_not_round_the_fees_that_its_sample_of_a_data_frame_misses()
     assert duckdb.from_df(pandas.DataFrame(rows.columns())).sum("fee").fetchall() == [(Decimal("0.0100000001"),)]
 
 
+def test_a_peer_of_schema_7_gets_an_invalid_quantity_for_a_minimum():
+    rows = rows_with(15, -1)[:2]
+    rows["kind"] = EventKind.REJECTED
+    rows["reason"] = RejectReason.QUANTITY_BELOW_MINIMUM, RejectReason.VALUE_BELOW_MINIMUM
+    assert rows_for_peer(rows, 7)["reason"].tolist() == [RejectReason.INVALID_QUANTITY] * 2
+
+
 def test_an_older_peer_gets_a_copy_without_fee_terms_and_new_reasons():
     rows = rows_with(15, -1)
     rows["kind"][2], rows["reason"][2] = EventKind.REJECTED, RejectReason.INSUFFICIENT_FUNDS

@@ -149,7 +149,7 @@ class ReferenceReplica:
         # Before logic version 5 the engine did not keep the sessions' users, so they are passed to it again.
         replays_users = self._logic_version < 5
         self._logic_version = opened.logic_version
-        self.engine.follow_logic(opened.logic_version)
+        cancels = self.engine.follow_logic(opened.logic_version)
         if opened.logic_version >= 7 and opened.epoch > self._epoch + 1:
             assert self.engine.skip_ids(opened.epoch << 21)
         was_cluster, self._is_cluster = self._is_cluster, opened.durability is Durability.QUORUM
@@ -158,7 +158,7 @@ class ReferenceReplica:
         for session, user in self._users.items() if replays_users else ():
             self.engine.session_opened(session, user)
         ended = [] if is_failover else sorted(self._logons)
-        return [event for session in ended for event in self._closed(session, SessionEnd.DISCONNECTED)]
+        return cancels + [event for session in ended for event in self._closed(session, SessionEnd.DISCONNECTED)]
 
     def _opened(self, opened: OpenSession) -> list[Event]:
         replaces = opened.session in self._logons

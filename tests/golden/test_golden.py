@@ -183,8 +183,8 @@ def test_the_day_journal_covers_every_command_and_event_of_version_3(tmp_path: P
 class Version3Engine(ReferenceEngine):
     """A reference engine that stays at logic version 3 or below."""
 
-    def follow_logic(self, version: int) -> None:
-        super().follow_logic(min(version, 3))
+    def follow_logic(self, version: int) -> list:
+        return super().follow_logic(min(version, 3))
 
 
 def test_the_halts_journal_differs_under_version_3(tmp_path: Path):

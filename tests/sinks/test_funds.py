@@ -15,7 +15,7 @@ import pytest
 
 from seriatim import open_journal
 from seriatim.config import IPC, RecorderConfig
-from seriatim.engine import Funds, NewOrder, SetPhase, Side, TradingPhase
+from seriatim.engine import BustTrade, Deposit, Funds, NewOrder, SetPhase, Side, TradingPhase
 from seriatim.errors import ConfigError
 from seriatim.journal.format.layout import segment_path
 from seriatim.recorder.event_log import EventLog, Events
@@ -253,3 +253,16 @@ def test_redis_and_parquet_have_the_fee_of_each_execution(venue: FundedVenue, tm
             amounts = (Decimal(entry[name]) if name in entry else None for name in ("quantity", "fee"))
             rows.append((int(key.partition("-")[0]), int(entry["trade_id"]), entry["side"], *amounts))
     assert sorted(rows) == expected
+
+
+def test_a_bust_releases_the_hold_of_the_order_that_it_cancels(store: PostgresReader, tmp_path: Path):
+    venue = FundedVenue(tmp_path).fund()
+    with venue.day():
+        venue.transfer(Deposit, "", "DAI", 1, 9)
+        venue.send(2, NewOrder(1, 1, Side.SELL, 1, 100))
+        venue.send(OPERATOR, NewOrder(2, 1, Side.BUY, 1, 100, account=9))
+        venue.send(OPERATOR, NewOrder(3, 1, Side.SELL, 1, 200, account=9))
+        venue.send(OPERATOR, BustTrade(2))
+    write(venue.record(), store)
+    assert_has_history(store, venue)
+    assert query(store, "SELECT total, held FROM balances WHERE account = 9 ORDER BY asset") == [(0, 0), (1, 0)]

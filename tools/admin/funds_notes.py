@@ -1,6 +1,7 @@
 """Explains a command's result or rejection from the venue's funds, if a recorder serves them."""
 
 from collections.abc import Iterator
+from operator import itemgetter
 from typing import Any
 
 from seriatim.config import ClientConfig
@@ -60,13 +61,20 @@ def funds_notes(command: Command, config: ClientConfig) -> tuple[list[str], dict
         return [] if funding_of(funds, command.id) else [warning], {}
     if isinstance(command, SetFees):
         return list(_capped(command, funds)), {}
-    deficits = funds_report(funds, WalletOwners(config, funds).name_of)["deficits"]
+    report = funds_report(funds, WalletOwners(config, funds).name_of)
+    deficits, wallet_of = report["deficits"], itemgetter("owner", "account", "asset")
     lines = [
         f"{each['owner']} has a deficit of {amount_cell(each['available'].copy_abs())} {each['asset']} in account "
         f"{each['account']}"
         for each in deficits
     ]
-    return lines or ["no wallet is in deficit"], {"deficits": deficits}
+    in_deficit = set(map(wallet_of, deficits))
+    uncovered = [each for each in report["withdrawals"] if wallet_of(each) in in_deficit]
+    lines += [
+        f"withdrawal {each['number']} of source {each['source']} is no longer covered; cancel it unless it is paid"
+        for each in uncovered
+    ]
+    return lines or ["no wallet is in deficit"], {"deficits": deficits, "uncovered_withdrawals": uncovered}
 
 
 def _capped(fees: SetFees, funds: Funds) -> Iterator[str]:

@@ -73,12 +73,12 @@ def define_command(
 @option("--band", type=(Price(), Price()), metavar="LOW HIGH", help="Reject orders priced outside this range.")
 @option("--collar", type=Price(), help="Maximum distance of a trade from the last price.")
 @option("--reference-price", type=Price(), help="Centre of the collar until the first trade.")
+@option("--min-quantity", type=LOTS, help="Minimum order quantity, in lots.")
+@option("--min-value", type=Price(), help="Minimum order value, in ticks × lots.")
 @option("--max-quantity", type=LOTS, help="Maximum order quantity, in lots.")
 @option("--max-value", type=Price(), help="Maximum order value, in ticks × lots.")
 @option("--tick-size", type=Price(), metavar="SIZE", help="The instrument's tick size, to give prices in its currency.")
-@option(
-    "--lot-size", type=Price(), metavar="SIZE", help="The instrument's lot size, to give --max-value in its currency."
-)
+@option("--lot-size", type=Price(), metavar="SIZE", help="The instrument's lot size, to give values in its currency.")
 @option("--none", "none", is_flag=True, help="Remove all rules.")
 @sends_command
 def rules_command(
@@ -87,6 +87,8 @@ def rules_command(
     band: tuple[Decimal, Decimal] | None,
     collar: Decimal | None,
     reference_price: Decimal | None,
+    min_quantity: int | None,
+    min_value: Decimal | None,
     max_quantity: int | None,
     max_value: Decimal | None,
     tick_size: Decimal | None,
@@ -95,9 +97,8 @@ def rules_command(
 ) -> SetInstrumentRules | Action:
     """Replace all rules of INSTRUMENT. Rules that you omit are removed.
 
-    Prices are whole ticks. With --tick-size they are in the instrument's currency; --max-value then also needs
-    --lot-size, and is rounded down to whole ticks × lots. Quantities are always in lots. The result is printed in
-    ticks.
+    Prices are whole ticks. With --tick-size they are in the instrument's currency; a value then also needs
+    --lot-size, and is rounded to whole ticks × lots. Quantities are always in lots. The result is printed in ticks.
 
     \b
     Examples:
@@ -105,10 +106,10 @@ def rules_command(
       seriatim admin instrument rules 1 --tick-size 0.01 --band 90.00 110.00 \\
           --collar 2.50 --reference-price 100 --max-quantity 10000
       seriatim admin instrument rules 1 --tick-size 0.01 --lot-size 100 \\
-          --max-value 250000
+          --min-value 10 --max-value 250000
       seriatim admin instrument rules 1 --none
     """
-    require_settings(none, band, collar, reference_price, max_quantity, max_value)
+    require_settings(none, band, collar, reference_price, min_quantity, min_value, max_quantity, max_value)
     if lot_size is not None and tick_size is None:
         raise click.UsageError("--lot-size requires --tick-size; without both, values are in ticks × lots.")
 
@@ -124,6 +125,10 @@ def rules_command(
         reference_price=as_ticks("--reference-price", reference_price),
         order_quantity_max=max_quantity,
         order_value_max=None if max_value is None else ticks_times_lots(max_value, tick_size, lot_size),
+        order_quantity_min=min_quantity,
+        order_value_min=None
+        if min_value is None
+        else ticks_times_lots(min_value, tick_size, lot_size, is_minimum=True),
     )
     return (
         partial(set_checked_rules, rules, tick_size, lot_size)

@@ -1,5 +1,6 @@
 """Parameter types and conversions for `seriatim admin`."""
 
+import math
 import re
 from datetime import UTC, date, datetime, time, timedelta, tzinfo
 from decimal import Decimal
@@ -101,23 +102,29 @@ def ticks(price: Decimal, tick_size: Decimal | None, option: str) -> int:
     return int(number)
 
 
-def ticks_times_lots(value: Decimal, tick_size: Decimal | None, lot_size: Decimal | None) -> int:
+def ticks_times_lots(
+    value: Decimal, tick_size: Decimal | None, lot_size: Decimal | None, *, is_minimum: bool = False
+) -> int:
     """Convert an order value to ticks × lots. Raises UsageError for a tick size alone or an invalid value.
 
-    With both sizes, `value` is in the instrument's currency. It is rounded down, which allows exactly the same orders.
+    With both sizes, `value` is in the instrument's currency. A maximum is rounded down and a minimum up, which allows
+    exactly the same orders.
     """
+    option = "--min-value" if is_minimum else "--max-value"
     if tick_size is not None and lot_size is None:
-        raise click.UsageError("--max-value with --tick-size needs --lot-size too.")
+        raise click.UsageError(f"{option} with --tick-size needs --lot-size too.")
     number = Fraction(value) / (Fraction(tick_size or 1) * Fraction(lot_size or 1))
     if tick_size is None and has_decimals(value):
         raise click.UsageError(
-            f"--max-value {value} is not a whole number of ticks × lots; give --tick-size and --lot-size to use "
+            f"{option} {value} is not a whole number of ticks × lots; give --tick-size and --lot-size to use "
             "the instrument's currency."
         )
+    if is_minimum:
+        number = math.ceil(number)
     if number < 1:
-        raise click.UsageError(f"--max-value {value} is less than one tick of one lot.")
+        raise click.UsageError(f"{option} {value} is less than one tick of one lot.")
     if number > INT64_MAX:
-        raise click.UsageError(f"--max-value {value} is too large.")
+        raise click.UsageError(f"{option} {value} is too large.")
     return int(number)
 
 

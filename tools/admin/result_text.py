@@ -171,6 +171,10 @@ def rules(command: SetInstrumentRules) -> Iterable[str]:
         yield f"no further than {command.collar:,} ticks from the last price"
     if command.reference_price is not None:
         yield f"reference price {command.reference_price:,} ticks"
+    if command.order_quantity_min is not None:
+        yield f"at least {command.order_quantity_min:,} lots per order"
+    if command.order_value_min is not None:
+        yield f"order value at least {command.order_value_min:,} ticks × lots"
     yield from order_maxima(command.order_quantity_max, command.order_value_max)
 
 

@@ -34,6 +34,7 @@ Rows = Iterator[tuple[str, ...]]
 INSTRUMENT = "instrument", "symbol", "phase", "tick size", "lot size", "last price"
 HALT = "halted", "resumes in"
 RULES = "rules of", "band low", "band high", "collar", "reference", "max lots", "max value"
+MINIMUMS = "minimums of", "min lots", "min value"
 SCHEDULE = "schedule of", "phase", "next time, UTC", "repeats every"
 LIMITS = "limits of", "limit", "maximum", "used"
 POSITION = "position of", "instrument", "position", "open to buy", "open to sell"
@@ -68,7 +69,12 @@ def settings_tables(
             "no instrument is defined",
         ),
         (_table(*HALT, left=2, unwrapped=(0, 1)), halt_rows(engine.instruments), ""),
-        (_table(*RULES, unwrapped=(0,)), rule_rows(engine.instruments), "no instrument has rules"),
+        (
+            _table(*RULES, unwrapped=(0,)),
+            rule_rows(engine.instruments),
+            "no instrument has rules" if all(each.rules.is_plain for each in engine.instruments) else "",
+        ),
+        (_table(*MINIMUMS, unwrapped=(0,)), minimum_rows(engine.instruments), ""),
         (
             _table(*SCHEDULE, left=1, unwrapped=(0, 1)),
             schedule_rows(engine.instruments),
@@ -129,6 +135,14 @@ def rule_rows(instruments: Iterable[InstrumentSettings]) -> Rows:
         cells = *(price(ticks, terms) for ticks in prices), *maxima
         if any(cells):
             yield instrument_text(terms), *cells
+
+
+def minimum_rows(instruments: Iterable[InstrumentSettings]) -> Rows:
+    """Rows of instruments that have a minimum order."""
+    for instrument in instruments:
+        rules, terms = instrument.rules, instrument.terms
+        if not rules.is_plain:
+            yield instrument_text(terms), number(rules.order_quantity_min), value(rules.order_value_min, terms)
 
 
 def schedule_rows(instruments: Iterable[InstrumentSettings]) -> Rows:

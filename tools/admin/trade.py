@@ -18,10 +18,11 @@ def command() -> None:
 def bust_command(trade_id: int) -> BustTrade:
     """Void the trade TRADE_ID, as given in both parties' fills.
 
-    Both parties are notified and their positions are reversed. Orders do not change, nor the last price on which
-    stops trigger; market data statistics and bars are corrected. Only the last 65,536 trades can be voided.
+    Both parties are notified and their positions are reversed. The last price on which stops trigger does not
+    change; market data statistics and bars are corrected. Only the last 65,536 trades can be voided.
 
-    Funds and fees are returned, even if they have been spent. With a recorder, it lists the wallets in deficit.
+    Funds and fees are returned, even if they have been spent, and orders that are no longer covered are cancelled.
+    With a recorder, it lists the wallets in deficit and their pending withdrawals.
 
     \b
     Examples:

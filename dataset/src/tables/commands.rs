@@ -139,7 +139,9 @@ fn scope_of(command: &CommandFrame, replica: &Replica) -> Order {
         Some(Ok(Command::Funds(FundsCommand::SetFees(set)))) => set.instrument,
         Some(Ok(Command::AmendInstrument(amend))) => Some(amend.instrument),
         Some(Ok(Command::DelistInstrument(delist))) => Some(delist.instrument),
-        Some(Ok(Command::SetInstrumentRules(rules))) => Some(rules.instrument),
+        Some(Ok(Command::SetInstrumentRules(rules) | Command::SetInstrumentRulesExtended(rules, _))) => {
+            Some(rules.instrument)
+        }
         Some(Ok(Command::SetPhase(set))) => set.instrument,
         Some(Ok(Command::SetHalt(set))) => set.instrument,
         Some(Ok(Command::SchedulePhase(entry))) => Some(entry.instrument),

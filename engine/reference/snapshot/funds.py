@@ -133,7 +133,7 @@ def read_records(reader: SectionReader, state: EngineState) -> None:
         in_range = 0 <= taker_rate <= FEE_RATE_MAX and -taker_rate <= maker_rate <= FEE_RATE_MAX
         reader.check(trade_id in trades and not trades[trade_id].kind and in_range, "an invalid settlement")
         trades[trade_id].settlement = Settlement((name_of(taker), name_of(maker)), (taker_rate, maker_rate))
-        used.update(wallets.changes_of(state, trades[trade_id]))
+        reader.check(is_trader_name(name_of(taker)) and is_trader_name(name_of(maker)), "an invalid owner")
     owners = {order_id: name_of(owner) for order_id, owner in entries(reader, ORDER_OWNER)}
     for order in state.live.values():
         if order.instrument in funds.instruments:
@@ -141,5 +141,5 @@ def read_records(reader: SectionReader, state: EngineState) -> None:
             paying, receiving = wallets.wallets_of(state, order)
             reader.check(wallets.hold(state, order) <= funds.maximum(paying.asset), "a hold out of range")
             used |= {paying, receiving}
-    reader.check(used <= funds.totals.keys(), "an order or a trade without its wallets")
+    reader.check(used <= funds.totals.keys(), "an order without its wallets")
     reader.finish()

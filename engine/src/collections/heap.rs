@@ -7,27 +7,43 @@
 pub const NOT_IN_HEAP: u32 = u32::MAX;
 
 #[derive(Clone, Copy, Debug)]
-struct HeapEntry {
-    key: u64,
+struct HeapEntry<K> {
+    key: K,
     order_id: u64,
     item: u32,
 }
 
-/// A min-heap that supports removal by position.
-#[derive(Debug, Default)]
-pub struct Heap {
-    entries: Vec<HeapEntry>,
+/// A min-heap that supports removal by position. With unique keys, the order ids can be 0.
+#[derive(Debug)]
+pub struct Heap<K = u64> {
+    entries: Vec<HeapEntry<K>>,
 }
 
-impl Heap {
+impl<K> Default for Heap<K> {
+    fn default() -> Self {
+        Self { entries: Vec::new() }
+    }
+}
+
+impl<K: Copy + Ord> Heap<K> {
+    /// Returns the number of items.
+    pub fn count(&self) -> usize {
+        self.entries.len()
+    }
+
+    /// Allocates for `total` items.
+    pub fn reserve(&mut self, total: usize) {
+        self.entries.reserve(total - self.entries.len());
+    }
+
     /// Returns the lowest key and its oldest item.
     #[inline]
-    pub fn first(&self) -> Option<(u64, u32)> {
+    pub fn first(&self) -> Option<(K, u32)> {
         self.entries.first().map(|entry| (entry.key, entry.item))
     }
 
     /// Returns the items whose key is at most `key`, unordered.
-    pub fn up_to(&self, key: u64) -> impl Iterator<Item = u32> {
+    pub fn up_to(&self, key: K) -> impl Iterator<Item = u32> {
         let mut positions = vec![0];
         std::iter::from_fn(move || {
             // Skip the subtree of any entry above `key`.
@@ -42,14 +58,14 @@ impl Heap {
     }
 
     /// Returns all items, sorted.
-    pub fn in_order(&self) -> impl Iterator<Item = u32> + use<> {
+    pub fn in_order(&self) -> impl Iterator<Item = u32> + use<K> {
         let mut entries = self.entries.clone();
         entries.sort_unstable_by_key(|entry| (entry.key, entry.order_id));
         entries.into_iter().map(|entry| entry.item)
     }
 
     /// Adds an item. Calls `on_move(item, position)` for each item that changes position.
-    pub fn push(&mut self, key: u64, order_id: u64, item: u32, mut on_move: impl FnMut(u32, u32)) {
+    pub fn push(&mut self, key: K, order_id: u64, item: u32, mut on_move: impl FnMut(u32, u32)) {
         self.entries.push(HeapEntry { key, order_id, item });
         self.sift_up(self.entries.len() - 1, &mut on_move);
     }

@@ -45,6 +45,20 @@ pub struct SetInstrumentRules {
     pub order_value_max: Optional,
 }
 
+/// The smallest order in an instrument. An absent value disables that rule.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct OrderMinimums {
+    /// In lots.
+    pub quantity: Optional,
+    /// In ticks × lots.
+    pub value: Optional,
+}
+
+impl OrderMinimums {
+    /// No minimums.
+    pub const NONE: Self = Self { quantity: Optional::NONE, value: Optional::NONE };
+}
+
 /// Changes a trading phase.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SetPhase {

@@ -11,7 +11,8 @@ use messages::{
     configure_session_codec, define_instrument_codec, delist_instrument_codec, drop_copy_codec, mass_cancel_codec,
     new_order_codec, new_order_extended_codec, reduce_order_codec, replace_order_codec, replace_order_extended_codec,
     report_execution_codec, report_trade_codec, schedule_phase_codec, set_halt_codec, set_instrument_rules_codec,
-    set_kill_switch_codec, set_limits_codec, set_phase_codec, set_position_codec, set_user_status_codec,
+    set_instrument_rules_extended_codec, set_kill_switch_codec, set_limits_codec, set_phase_codec, set_position_codec,
+    set_user_status_codec,
 };
 pub use messages::{
     exec_inst::ExecInst, optional_side::OptionalSide, ord_type::OrdType, self_trade_prevention::SelfTradePrevention,
@@ -49,6 +50,8 @@ pub enum Command {
     DropCopy(DropCopy),
     /// Sets an instrument's price bands, collar and size limits.
     SetInstrumentRules(SetInstrumentRules),
+    /// The same with minimums, which the plain command removes.
+    SetInstrumentRulesExtended(SetInstrumentRules, OrderMinimums),
     /// Changes the trading phase.
     SetPhase(SetPhase),
     /// Halts trading, or lifts a halt.
@@ -119,6 +122,7 @@ impl Command {
             Self::ConfigureSession(_) => configure_session_codec::SBE_TEMPLATE_ID,
             Self::DropCopy(_) => drop_copy_codec::SBE_TEMPLATE_ID,
             Self::SetInstrumentRules(_) => set_instrument_rules_codec::SBE_TEMPLATE_ID,
+            Self::SetInstrumentRulesExtended(..) => set_instrument_rules_extended_codec::SBE_TEMPLATE_ID,
             Self::SetPhase(_) => set_phase_codec::SBE_TEMPLATE_ID,
             Self::SetHalt(_) => set_halt_codec::SBE_TEMPLATE_ID,
             Self::SchedulePhase(_) => schedule_phase_codec::SBE_TEMPLATE_ID,
@@ -143,6 +147,7 @@ impl Command {
             || matches!(
                 self,
                 Self::SetUserStatus(_)
+                    | Self::SetInstrumentRulesExtended(..)
                     | Self::AmendInstrument(_)
                     | Self::DelistInstrument(_)
                     | Self::Customer(_)

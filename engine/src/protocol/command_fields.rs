@@ -8,7 +8,8 @@ use messages::{
     delist_instrument_codec, drop_copy_codec, mass_cancel_codec, message_header_codec, new_order_codec,
     new_order_extended_codec, reduce_order_codec, replace_order_codec, replace_order_extended_codec,
     report_execution_codec, report_trade_codec, schedule_phase_codec, set_halt_codec, set_instrument_rules_codec,
-    set_kill_switch_codec, set_limits_codec, set_phase_codec, set_position_codec, set_user_status_codec,
+    set_instrument_rules_extended_codec, set_kill_switch_codec, set_limits_codec, set_phase_codec, set_position_codec,
+    set_user_status_codec,
 };
 
 /// A message whose length has been checked.
@@ -173,6 +174,12 @@ impl<'a> Fields<'a> {
             order_quantity_max: message.max_order_qty().into(),
             order_value_max: message.max_order_value().into(),
         }
+    }
+
+    /// Returns the fields that `SetInstrumentRulesExtended` appends to those of `SetInstrumentRules`.
+    pub fn order_minimums(&self) -> OrderMinimums {
+        let message = wrap!(set_instrument_rules_extended_codec::SetInstrumentRulesExtendedDecoder, self);
+        OrderMinimums { quantity: message.min_order_qty().into(), value: message.min_order_value().into() }
     }
 
     pub fn set_phase(&self) -> SetPhase {

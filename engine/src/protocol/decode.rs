@@ -1,6 +1,6 @@
 //! Decodes commands. Lengths are checked here, because the generated decoders trust them; values are validated later.
 
-use crate::logic::{CUSTOMERS, FUNDS, HALTS, ORDER_ADDRESSING, REPORTED_TRADES, VENUE_CONTROLS};
+use crate::logic::{CUSTOMERS, FUNDS, HALTS, ORDER_ADDRESSING, ORDER_MINIMUMS, REPORTED_TRADES, VENUE_CONTROLS};
 use crate::protocol::command::{CalendarCommand, CancelOrder, Command, CustomerCommand, FundsCommand};
 use crate::protocol::command_fields::Fields;
 use crate::protocol::event::{RejectReason, Rejected};
@@ -11,8 +11,8 @@ use messages::{
     delist_instrument_codec, drop_copy_codec, mass_cancel_codec, message_header_codec, new_order_codec,
     new_order_extended_codec, reduce_order_codec, replace_order_codec, replace_order_extended_codec,
     report_execution_codec, report_trade_codec, schedule_phase_codec, set_halt_codec, set_instrument_rules_codec,
-    set_kill_switch_codec, set_limits_codec, set_phase_codec, set_position_codec, set_user_status_codec,
-    transfer_codec,
+    set_instrument_rules_extended_codec, set_kill_switch_codec, set_limits_codec, set_phase_codec, set_position_codec,
+    set_user_status_codec, transfer_codec,
 };
 
 /// Block length of `MassCancel` in schema versions 0 and 1, without an account.
@@ -120,6 +120,9 @@ fn decode_extended(template: u16, fields: &Fields) -> Command {
         configure_session_codec::SBE_TEMPLATE_ID => Command::ConfigureSession(fields.configure_session()),
         drop_copy_codec::SBE_TEMPLATE_ID => Command::DropCopy(fields.drop_copy()),
         set_instrument_rules_codec::SBE_TEMPLATE_ID => Command::SetInstrumentRules(fields.set_instrument_rules()),
+        set_instrument_rules_extended_codec::SBE_TEMPLATE_ID => {
+            Command::SetInstrumentRulesExtended(fields.set_instrument_rules(), fields.order_minimums())
+        }
         delist_instrument_codec::SBE_TEMPLATE_ID => Command::DelistInstrument(fields.delist_instrument()),
         set_phase_codec::SBE_TEMPLATE_ID => Command::SetPhase(fields.set_phase()),
         set_halt_codec::SBE_TEMPLATE_ID => Command::SetHalt(fields.set_halt()),
@@ -167,6 +170,9 @@ fn block_min(template: u16, logic_version: u32) -> Option<u16> {
         delist_instrument_codec::SBE_TEMPLATE_ID => delist_instrument_codec::SBE_BLOCK_LENGTH,
         _ if logic_version >= CUSTOMERS && CustomerCommand::block_length(template).is_some() => {
             return CustomerCommand::block_length(template);
+        }
+        set_instrument_rules_extended_codec::SBE_TEMPLATE_ID if logic_version >= ORDER_MINIMUMS => {
+            set_instrument_rules_extended_codec::SBE_BLOCK_LENGTH
         }
         report_trade_codec::SBE_TEMPLATE_ID if logic_version >= REPORTED_TRADES => report_trade_codec::SBE_BLOCK_LENGTH,
         report_execution_codec::SBE_TEMPLATE_ID if logic_version >= REPORTED_TRADES => {

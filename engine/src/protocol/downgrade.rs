@@ -69,6 +69,7 @@ fn older_reject_reason(reason: RejectReason, last_known: RejectReason) -> Reject
         InstrumentHasOrders | DuplicateSymbol => InstrumentExists,
         TooManyWallets | TooManyWithdrawals | TooManyKeys => TooManyLimits,
         Halted | InstrumentDelisted | InstrumentAmended => WrongPhase,
+        QuantityBelowMinimum | ValueBelowMinimum => InvalidQuantity,
         ShareUsed => TooManyOpenOrders,
         NullVal => NullVal, // an outcome that is not a reject
         _ => NotAllowed,

@@ -53,6 +53,9 @@ impl Engine {
             self.cancel_live(slot, reason, events);
             return Ok(());
         }
+        if reason == CancelReason::Requested {
+            self.check_reduction(slot, reduce.quantity)?;
+        }
         let (books, mut reporter) = self.books_and_reporter(events);
         books.reduce_live(slot, reduce.quantity, reason, &mut reporter);
         Ok(())

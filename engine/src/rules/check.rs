@@ -7,7 +7,8 @@ use crate::limits::{
 use crate::logic::{AUCTION_ORDERS, CONFIRMED_LOGONS, KEEP_GOOD_TILL, VENUE_CONTROLS};
 use crate::protocol::command::{
     Attributes, CancelOn, ConfigureSession, Decimal, ExecInst, Instrument, NewOrder, Optional, OptionalSide, OrdType,
-    ReportTrade, RiskScope, SelfTradePrevention, SetInstrumentRules, SetLimits, Side, TimeInForce, TradeKind,
+    OrderMinimums, ReportTrade, RiskScope, SelfTradePrevention, SetInstrumentRules, SetLimits, Side, TimeInForce,
+    TradeKind,
 };
 use crate::protocol::event::RejectReason;
 
@@ -176,8 +177,8 @@ fn is_valid_size(size: Decimal) -> bool {
     size.mantissa > 0 && (-EXPONENT_MAX..=EXPONENT_MAX).contains(&size.exponent)
 }
 
-/// Returns true if all instrument rules are in range and the price band is not empty.
-pub fn are_rules_valid(rules: &SetInstrumentRules) -> bool {
+/// Returns true if all instrument rules are in range, and no lower bound is above its upper one.
+pub fn are_rules_valid(rules: &SetInstrumentRules, minimums: OrderMinimums) -> bool {
     let within = |value: Optional, max| value.get().is_none_or(|value| (1..=max).contains(&value));
     let band = rules.band_low.get().zip(rules.band_high.get());
     band.is_none_or(|(low, high)| low <= high)
@@ -186,6 +187,8 @@ pub fn are_rules_valid(rules: &SetInstrumentRules) -> bool {
             .all(|price| within(price, PRICE_MAX_TICKS))
         && within(rules.order_quantity_max, QUANTITY_MAX_LOTS)
         && within(rules.order_value_max, i64::MAX)
+        && within(minimums.quantity, rules.order_quantity_max.get().unwrap_or(QUANTITY_MAX_LOTS))
+        && within(minimums.value, rules.order_value_max.get().unwrap_or(i64::MAX))
 }
 
 /// Returns true if all risk limits are in range.

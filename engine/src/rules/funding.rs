@@ -3,6 +3,7 @@
 use super::{CommandResult, check};
 use crate::engine::Engine;
 use crate::limits::{ASSET_DECIMALS_MAX, ASSETS_MAX, FEE_RATE_MAX, OWNER_RATES_MAX};
+use crate::logic::owner_limit;
 use crate::protocol::command::{Asset, FeeRates, FundedInstrument, FundsCommand, SetFees};
 use crate::protocol::event::{Event, RejectReason};
 use crate::venue::funds::{AssetEntry, is_trading_owner};
@@ -35,11 +36,10 @@ impl Engine {
             None if is_valid && funds.assets.len() < ASSETS_MAX => {}
             _ => return Err(RejectReason::InvalidAsset),
         }
-        let wallets = [asset.external_wallet(), asset.fees_wallet()];
-        funds.wallets.check_capacity(&wallets)?;
         funds.assets.insert(asset.name, AssetEntry { definition: asset, number: funds.assets.len() as u32 });
-        for wallet in &wallets {
-            funds.open_wallet(wallet);
+        let opened = funds.open_wallets([asset.external_wallet(), asset.fees_wallet()]);
+        for wallet in opened.inspect_err(|_| _ = funds.assets.remove(&asset.name))? {
+            funds.wallets.pin(wallet);
         }
         if funds.reserved_slots > 0 {
             // The outcome must not depend on memory. If this fails, the arrays grow on demand.
@@ -87,7 +87,8 @@ impl Engine {
         }
         if let Some(owner) = set.owner {
             let key = (owner, set.instrument);
-            if rates.is_some() && funds.rates.count() == OWNER_RATES_MAX && !funds.rates.contains(&key) {
+            let is_full = funds.rates.count() >= owner_limit(OWNER_RATES_MAX, self.logic_version);
+            if rates.is_some() && is_full && !funds.rates.contains(&key) {
                 return Err(RejectReason::InvalidFees);
             }
             funds.set_rates(key, rates);

@@ -1,28 +1,41 @@
-//! Instrument rules: price bands, collars and maximum order sizes. They apply to new and replaced orders, not to those
-//! already resting.
+//! Instrument rules: price bands, collars and order sizes. They apply to new and replaced orders, not to those already
+//! resting.
 
 use super::controls::OrderEntry;
 use super::{CommandResult, check};
+use crate::book::ladder::book_of;
+use crate::collections::NONE;
 use crate::engine::Engine;
 use crate::limits::PRICE_MAX_TICKS;
 use crate::logic::MARKET_VALUE;
-use crate::protocol::command::{NewOrder, OrdType, SetInstrumentRules, Side};
+use crate::protocol::command::{NewOrder, OrdType, OrderMinimums, ReplaceOrder, SetInstrumentRules, Side};
 use crate::protocol::event::{Event, RejectReason};
-use messages::set_instrument_rules_codec;
+use messages::{set_instrument_rules_codec, set_instrument_rules_extended_codec};
 
 impl Engine {
+    /// Returns the minimums of an instrument; none if it is unknown.
+    pub fn order_minimums(&self, instrument: u32) -> OrderMinimums {
+        self.books.find(instrument).map_or(OrderMinimums::NONE, |book| self.instrument_rules.minimums(book))
+    }
+
+    /// Executes `SetInstrumentRules` or, with `minimums`, its extended form.
     pub(crate) fn set_instrument_rules(
         &mut self,
         session: u32,
         rules: &SetInstrumentRules,
+        minimums: Option<OrderMinimums>,
         events: &mut Vec<Event>,
     ) -> CommandResult {
         let book = self.listed_book(rules.instrument)?;
-        if !check::are_rules_valid(rules) {
+        let (template, minimums) = match minimums {
+            Some(minimums) => (set_instrument_rules_extended_codec::SBE_TEMPLATE_ID, minimums),
+            None => (set_instrument_rules_codec::SBE_TEMPLATE_ID, OrderMinimums::NONE),
+        };
+        if !check::are_rules_valid(rules, minimums) {
             return Err(RejectReason::InvalidRules);
         }
-        self.instrument_rules.set(book, rules);
-        self.administered(session, set_instrument_rules_codec::SBE_TEMPLATE_ID, rules.instrument, events);
+        self.instrument_rules.set(book, rules, minimums);
+        self.administered(session, template, rules.instrument, events);
         Ok(())
     }
 
@@ -49,7 +62,37 @@ impl Engine {
         if rules.order_value_max.get().is_some_and(|max| self.exceeds_value(entry, max)) {
             return Err(RejectReason::ValueAboveMaximum);
         }
+        self.check_minimums(entry)
+    }
+
+    /// Checks an order's total quantity or, since each of its slices trades apart, an iceberg's display quantity.
+    fn check_minimums(&self, entry: &OrderEntry) -> CommandResult {
+        let minimums = self.instrument_rules.minimums(entry.book);
+        let quantity = entry.quantity.min(entry.attributes.display_quantity.get().unwrap_or(i64::MAX));
+        if minimums.quantity.get().is_some_and(|min| quantity < min) {
+            return Err(RejectReason::QuantityBelowMinimum);
+        }
+        if minimums.value.get().is_some_and(|min| !self.exceeds_value(&OrderEntry { quantity, ..*entry }, min - 1)) {
+            return Err(RejectReason::ValueBelowMinimum);
+        }
         Ok(())
+    }
+
+    /// Checks that a live order still meets the minimums after a reduction by `lots`.
+    pub(super) fn check_reduction(&self, slot: u32, lots: i64) -> CommandResult {
+        if self.instrument_rules.minimums(book_of(self.books.ladder(slot))) == OrderMinimums::NONE {
+            return Ok(());
+        }
+        let order = &self.books.orders[slot];
+        let price = if order.level == NONE {
+            let stop = &self.books.specials[order.special()];
+            if stop.ord_type == OrdType::Stop { stop.stop_price } else { stop.price }
+        } else {
+            self.books.ladders.price(order.level)
+        };
+        let (cl_ord_id, quantity) = (order.cl_ord_id, order.filled() + order.leaves - lots);
+        let replace = ReplaceOrder { cl_ord_id, orig_cl_ord_id: cl_ord_id, price, quantity };
+        self.check_minimums(&OrderEntry::of_replace(&self.books, slot, &replace))
     }
 
     /// Returns true if an order's value at its limit or stop price exceeds `max` ticks × lots. A market order is valued

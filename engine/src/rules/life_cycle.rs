@@ -9,7 +9,7 @@ use crate::collections::NONE;
 use crate::engine::Engine;
 use crate::limits::{PRICE_MAX_TICKS, QUANTITY_MAX_LOTS};
 use crate::protocol::command::{
-    AmendInstrument, DelistInstrument, Instrument, SchedulePhase, SetInstrumentRules, Side,
+    AmendInstrument, DelistInstrument, Instrument, Optional, OrderMinimums, SchedulePhase, SetInstrumentRules, Side,
 };
 use crate::protocol::event::{CancelReason, Event, InstrumentDefined, PhaseChanged, RejectReason};
 use crate::venue::instrument_rules::NO_RULES;
@@ -83,7 +83,8 @@ impl Engine {
         let revisions = self.revisions_with(book, new_book, &terms).ok_or(RejectReason::InvalidAmendment)?;
         let (old, new) = (revisions[revisions.len() - 2], revisions[revisions.len() - 1]);
         let rules = convert_rules(self.instrument_rules.of(book).unwrap_or(&NO_RULES), &old, &new);
-        if !check::are_rules_valid(&rules) {
+        let minimums = convert_minimums(self.instrument_rules.minimums(book), &old, &new);
+        if !check::are_rules_valid(&rules, minimums) {
             return Err(RejectReason::InvalidRules);
         }
         let funded = self.funds.markets.get(book).map(|market| market.definition(terms));
@@ -94,8 +95,8 @@ impl Engine {
             self.funds.set_market(new_book, market);
         }
         self.life_cycles.set_revisions(new_book, revisions);
-        if rules != NO_RULES {
-            self.instrument_rules.set(new_book, &SetInstrumentRules { instrument: terms.id, ..rules });
+        if rules != NO_RULES || minimums != OrderMinimums::NONE {
+            self.instrument_rules.set(new_book, &SetInstrumentRules { instrument: terms.id, ..rules }, minimums);
         }
         if let Some(price) = self.trades.last_price(book) {
             self.trades.set_last_price(new_book, nearest_price(price, &old, &new));
@@ -172,9 +173,8 @@ impl Engine {
 
 /// Converts rules to new tick and lot sizes. Bounds are rounded inwards, so the result may be invalid.
 fn convert_rules(rules: &SetInstrumentRules, old: &Revision, new: &Revision) -> SetInstrumentRules {
-    let rounded_up = |ticks| ((i128::from(ticks) * old.tick + new.tick - 1) / new.tick).try_into().unwrap_or(i64::MAX);
     SetInstrumentRules {
-        band_low: rules.band_low.get().map(rounded_up).into(),
+        band_low: convert_minimum(rules.band_low, old.tick, new.tick),
         band_high: convert_maximum(rules.band_high, old.tick, new.tick, PRICE_MAX_TICKS),
         collar: convert_maximum(rules.collar, old.tick, new.tick, PRICE_MAX_TICKS),
         reference_price: rules.reference_price.get().map(|ticks| nearest_price(ticks, old, new)).into(),
@@ -182,6 +182,18 @@ fn convert_rules(rules: &SetInstrumentRules, old: &Revision, new: &Revision) -> 
         order_value_max: convert_maximum(rules.order_value_max, old.value(), new.value(), i64::MAX),
         ..NO_RULES
     }
+}
+
+fn convert_minimums(minimums: OrderMinimums, old: &Revision, new: &Revision) -> OrderMinimums {
+    OrderMinimums {
+        quantity: convert_minimum(minimums.quantity, old.lot, new.lot),
+        value: convert_minimum(minimums.value, old.value(), new.value()),
+    }
+}
+
+/// Converts a lower bound from units of size `old` to those of size `new`, rounding up.
+fn convert_minimum(minimum: Optional, old: i128, new: i128) -> Optional {
+    minimum.get().map(|count| ((i128::from(count) * old + new - 1) / new).try_into().unwrap_or(i64::MAX)).into()
 }
 
 /// Converts a price to the nearest valid one in the new ticks, rounding half up.

@@ -69,7 +69,7 @@ impl Engine {
         if let Some(entry) = self.risk.entries.find(scope, id) {
             return Ok(entry);
         }
-        let entry = self.risk.entries.add(scope, id).ok_or(RejectReason::TooManyLimits)?;
+        let entry = self.risk.entries.add(scope, id, self.logic_version).ok_or(RejectReason::TooManyLimits)?;
         match scope {
             Scope::Session => {
                 self.users.count_risk_entry(id);

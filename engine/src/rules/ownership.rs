@@ -4,7 +4,7 @@ use super::CommandResult;
 use crate::collections::NONE;
 use crate::engine::Engine;
 use crate::limits::{OPERATOR_RESERVE_DIVISOR, RISK_ENTRIES_OWN_MAX};
-use crate::logic::OWNERSHIP;
+use crate::logic::{OWNERSHIP, owner_limit};
 use crate::protocol::event::RejectReason;
 use crate::venue::risk::Scope;
 use crate::venue::users::{OPERATOR, OPERATOR_NUMBER, Range, UserName};
@@ -89,7 +89,8 @@ impl Engine {
     /// Returns true if a session may create its own risk entry. Its user's entry count must be below the number of free
     /// entries.
     pub(super) fn may_create_entry(&self, session: u32) -> bool {
-        let (user, free) = (self.users.of(session), RISK_ENTRIES_OWN_MAX.saturating_sub(self.risk.entries.count()));
+        let entries_max = owner_limit(RISK_ENTRIES_OWN_MAX, self.logic_version);
+        let (user, free) = (self.users.of(session), entries_max.saturating_sub(self.risk.entries.count()));
         free > 0
             && (user == OPERATOR_NUMBER
                 || (self.users.quota_used(user, |user| self.users.risk_entry_count(user)) as usize) < free)

@@ -2,7 +2,7 @@
 
 use super::{CommandResult, check};
 use crate::engine::Engine;
-use crate::limits::{SOURCES_MAX, WITHDRAWALS_MAX};
+use crate::limits::SOURCES_MAX;
 use crate::protocol::command::{SourceName, Transfer, TransferAction, WalletId, WideDecimal};
 use crate::protocol::event::RejectReason;
 use crate::protocol::fees::Amount;
@@ -75,8 +75,7 @@ impl Funds {
     }
 
     fn credit(&mut self, kind: PostingKind, from: u32, to: &WalletId, units: i128) -> CommandResult {
-        self.wallets.check_capacity(&[*to])?;
-        let to = self.open_wallet(to);
+        let [to] = self.open_wallets([*to])?;
         self.wallets.pay(Payment { kind, from, to, units }, None);
         Ok(())
     }
@@ -94,10 +93,11 @@ impl Funds {
     fn withdraw(&mut self, id: (SourceName, u64), wallet: WalletId, amount: WideDecimal) -> CommandResult {
         let amount = self.checked_amount(&wallet, amount)?;
         let payer = self.paying_wallet(&wallet, amount.units, true)?;
-        if self.withdrawals.count() == WITHDRAWALS_MAX {
+        if self.withdrawals.count() >= self.capacity.withdrawals_max {
             return Err(RejectReason::TooManyWithdrawals);
         }
         self.wallets.add_held(payer, amount.units);
+        self.wallets.pin(payer);
         self.withdrawals.add(id, Withdrawal { wallet, amount });
         Ok(())
     }
@@ -106,6 +106,7 @@ impl Funds {
         let Withdrawal { wallet, amount } = self.withdrawals.remove(id).ok_or(RejectReason::UnknownWithdrawal)?;
         let from = self.wallets.existing(&wallet);
         self.wallets.add_held(from, -amount.units);
+        self.wallets.unpin(from);
         if is_paid {
             let to = self.wallets.existing(&WalletId { owner: EXTERNAL_OWNER, account: 0, ..wallet });
             self.wallets.pay(Payment { kind: PostingKind::Withdrawal, from, to, units: amount.units }, None);

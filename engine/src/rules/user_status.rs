@@ -3,7 +3,7 @@
 use super::CommandResult;
 use crate::engine::Engine;
 use crate::limits::RESTRICTED_USERS_MAX;
-use crate::logic::{CUSTOMERS, USER_STATUS};
+use crate::logic::{CUSTOMERS, USER_STATUS, owner_limit};
 use crate::protocol::command::{Command, SetUserStatus, UserAction};
 use crate::protocol::event::{CancelReason, Event, RejectReason};
 use crate::venue::customers::CustomerStatus;
@@ -70,8 +70,8 @@ impl Engine {
             UserAction::Release => UserStatus { killed: false, ..before },
             UserAction::NullVal => return Err(RejectReason::InvalidUser),
         };
-        if after.is_restricted() && !before.is_restricted() && self.statuses.restricted_count() >= RESTRICTED_USERS_MAX
-        {
+        let restricted_max = owner_limit(RESTRICTED_USERS_MAX, self.logic_version);
+        if after.is_restricted() && !before.is_restricted() && self.statuses.restricted_count() >= restricted_max {
             return Err(RejectReason::TooManyLimits);
         }
         self.statuses.set(user, after);

@@ -118,12 +118,13 @@ impl Engine {
         reader.sorted_list(load_wallet_id, |reader, id| {
             let asset = *funds.assets.get(&id.asset).ok_or_else(|| reader.invalid("undefined asset"))?;
             reader.check(id.is_addressable() || id == asset.definition.external_wallet(), "invalid owner")?;
-            reader.check(funds.wallets.check_capacity(&[id]).is_ok(), "too many wallets")?;
+            let existing = funds.wallets.find(&id);
+            reader.check(existing.is_some() || !funds.is_full(), "too many wallets")?;
             let (total, held) = (reader.i128()?, reader.i128()?);
             reader.check(held >= 0 && total >= held - asset.definition.max_units(), "balance out of range")?;
             let sum = &mut sums[asset.number as usize];
             *sum = sum.checked_add(total).ok_or_else(|| reader.invalid("balance out of range"))?;
-            let wallet = funds.open_wallet(&id);
+            let wallet = existing.unwrap_or_else(|| funds.open_wallet(&id));
             funds.wallets.add_totals([(wallet, total)]);
             holds.resize(holds.len().max(wallet as usize + 1), 0);
             holds[wallet as usize] = held;
@@ -159,6 +160,7 @@ impl Engine {
             reader.check((1..=asset.max_units()).contains(&units), "invalid amount")?;
             holds.count(reader, payer, units)?;
             funds.wallets.add_held(payer, units);
+            funds.wallets.pin(payer);
             let amount = Amount { units, decimals: asset.decimals };
             funds.withdrawals.add((source, number), Withdrawal { wallet, amount });
             reader.check(funds.withdrawals.count() <= WITHDRAWALS_MAX, "too many withdrawals")

@@ -4,8 +4,8 @@
 use super::{Reader, SnapshotError, Writer};
 use crate::engine::Engine;
 use crate::limits::SCHEDULE_INTERVAL_MIN_NS;
-use crate::logic::{HALTS, LIFE_CYCLES};
-use crate::protocol::command::{Decimal, Instrument, SchedulePhase, SetInstrumentRules, TradingPhase};
+use crate::logic::{HALTS, LIFE_CYCLES, ORDER_MINIMUMS};
+use crate::protocol::command::{Decimal, Instrument, OrderMinimums, SchedulePhase, SetInstrumentRules, TradingPhase};
 use crate::rules::check;
 use crate::venue::instrument_rules::NO_RULES;
 use crate::venue::life_cycles::ListingStatus;
@@ -29,6 +29,11 @@ impl Engine {
                 rules.order_value_max,
             ] {
                 out.i64(value.raw());
+            }
+            if self.logic_version >= ORDER_MINIMUMS {
+                let minimums = self.instrument_rules.minimums(book);
+                out.i64(minimums.quantity.raw());
+                out.i64(minimums.value.raw());
             }
             let entries = self.schedule.of(terms.id);
             out.u8(entries.len() as u8);
@@ -118,9 +123,15 @@ impl Engine {
             order_quantity_max: reader.optional()?,
             order_value_max: reader.optional()?,
         };
-        reader.check(check::are_rules_valid(&rules), "invalid instrument rules")?;
-        if rules != (SetInstrumentRules { instrument: rules.instrument, ..NO_RULES }) {
-            self.instrument_rules.set(book, &rules);
+        let minimums = if self.logic_version >= ORDER_MINIMUMS {
+            OrderMinimums { quantity: reader.optional()?, value: reader.optional()? }
+        } else {
+            OrderMinimums::NONE
+        };
+        reader.check(check::are_rules_valid(&rules, minimums), "invalid instrument rules")?;
+        if rules != (SetInstrumentRules { instrument: rules.instrument, ..NO_RULES }) || minimums != OrderMinimums::NONE
+        {
+            self.instrument_rules.set(book, &rules, minimums);
         }
         Ok(())
     }

@@ -105,7 +105,11 @@ impl Engine {
             reader.check(previous.is_none_or(|previous| (scope, id) > previous), "entries out of order")?;
             reader.check(id != 0 || scope == Scope::Session, "risk entry for account 0")?;
             previous = Some((scope, id));
-            let index = self.risk.entries.add(scope, id).ok_or_else(|| reader.invalid("too many risk entries"))?;
+            let index = self
+                .risk
+                .entries
+                .add(scope, id, self.logic_version)
+                .ok_or_else(|| reader.invalid("too many risk entries"))?;
             if scope == Scope::Session {
                 self.users.count_risk_entry(id);
             }

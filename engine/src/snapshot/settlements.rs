@@ -26,8 +26,7 @@ impl Engine {
         let bustable = self.recent_trades().into_iter().filter(|trade| !trade.is_busted);
         out.list(bustable.filter_map(|trade| funds.settlements.get(trade.id)), |out, settlement| {
             out.u64(settlement.trade_id);
-            out.bytes(owner_of(settlement.taker));
-            out.bytes(owner_of(settlement.maker));
+            settlement.owners.into_iter().for_each(|owner| out.bytes(funds.wallets.owner_name(owner)));
             save_rates(settlement.rates, out);
         });
         let former_owners = self.funded_orders().filter_map(|slot| {
@@ -68,11 +67,12 @@ impl Engine {
         let is_in_range = lots <= funding.base.max_units() / funding.lot_units
             && lots * i128::from(trade.price) <= funding.quote.max_units() / funding.tick_lot_units;
         reader.check(is_in_range, "settlement above the maximum supply")?;
-        let taker = self.find_wallets(market, reader.name()?, trade.taker.account, reader)?;
-        let maker = self.find_wallets(market, reader.name()?, trade.maker.account, reader)?;
+        let names = [reader.name()?, reader.name()?];
+        reader.check(names.iter().all(is_trading_owner), "invalid owner")?;
+        let owners = names.map(|name| self.funds.intern_owner(&name));
         let rates = load_rates(reader)?;
         reader.check(rates.maker >= -rates.taker, "rebate above the taker's fee")?;
-        self.funds.settlements.record(Settlement { trade_id, taker, maker, rates });
+        self.funds.settlements.record(Settlement { trade_id, owners, rates });
         Ok(())
     }
 

@@ -5,6 +5,7 @@
 //! is below minus that maximum, and each asset sums to zero. The order path therefore omits the overflow checks.
 
 mod assets;
+mod capacity;
 mod holds;
 mod lookup;
 mod markets;
@@ -17,13 +18,14 @@ mod transfers;
 mod wallets;
 
 pub(crate) use assets::AssetEntry;
+pub(crate) use capacity::Capacity;
 pub(crate) use holds::{FundsCheck, Hold};
 pub(crate) use markets::Market;
 pub(crate) use settlement::{Execution, Settlement};
 pub(crate) use transfers::{Source, Withdrawal};
 pub(crate) use wallets::{Payment, is_trading_owner};
 
-use crate::protocol::command::{AssetName, SourceName, WalletId};
+use crate::protocol::command::{AssetName, SourceName};
 use std::collections::BTreeMap;
 
 /// The state of all funds. In an unfunded book, each hook costs only the test of [`Funds::is_funded`].
@@ -36,7 +38,7 @@ pub(crate) struct Funds {
     pub sources: BTreeMap<SourceName, Source>,
     pub withdrawals: transfers::Withdrawals,
     pub settlements: settlement::Settlements,
-    /// By order slot. An entry is only meaningful while its slot has a funded order.
+    /// By order slot. Without a funded order, an entry has no units, and its other fields are meaningless.
     holds: Vec<Hold>,
     /// The number of holds to preallocate.
     pub reserved_slots: usize,
@@ -44,6 +46,7 @@ pub(crate) struct Funds {
     pub taker: Hold,
     /// The lots for which that amount was computed; 0 if unknown.
     taker_lots: i64,
+    pub capacity: Capacity,
     cache: lookup::WalletCache,
     prefetcher: prefetcher::WalletPrefetcher,
 }
@@ -57,15 +60,5 @@ impl Funds {
     #[inline(always)]
     pub fn is_funded(&self, book: u32) -> bool {
         self.markets.get(book).is_some()
-    }
-
-    /// Returns a wallet of a defined asset, opening it if necessary. The caller has checked the capacity.
-    pub fn open_wallet(&mut self, id: &WalletId) -> u32 {
-        self.wallets.find(id).unwrap_or_else(|| {
-            let wallet = self.wallets.open(id, &self.assets[&id.asset]);
-            self.cache.grow(self.wallets.count());
-            self.rates.register(self.wallets[wallet].owner, &id.owner);
-            wallet
-        })
     }
 }

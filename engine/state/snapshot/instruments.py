@@ -20,10 +20,10 @@ from seriatim.engine.state.validation import (
 )
 from seriatim.schemas import TradingPhase
 
-# `struct` layouts, except `RULES`, which names the rules in their stored order.
+# `struct` layouts, except `RULES` and `MINIMUMS`, which name the rules in their stored order.
 TERMS = "I16sqbqb"
-STATE = "q6qB"
 RULES = "band_low", "band_high", "collar", "reference_price", "order_quantity_max", "order_value_max"
+MINIMUMS = "order_quantity_min", "order_value_min"
 ENTRY = "qqB"
 RETIRED = "I?I"
 
@@ -37,14 +37,18 @@ def write(state: EngineState) -> bytes:
     return pack("I", len(books)) + b"".join(_book(book, state.logic_version) for book in books) + retired
 
 
+def _rule_names(logic_version: int) -> tuple[str, ...]:
+    return RULES + MINIMUMS if logic_version >= 9 else RULES
+
+
 def _book(book: Book, logic_version: int) -> bytes:
     sizes = [part for size in sizes_of(book.terms) for part in size]
-    rule_values = [encode_optional(getattr(book.rules, name)) for name in RULES]
+    rule_values = [encode_optional(getattr(book.rules, name)) for name in _rule_names(logic_version)]
     entries = sorted(book.schedule, key=lambda entry: entry.index)
     return (
         pack(TERMS, book.terms.id, book.terms.symbol.encode("ascii"), *sizes)
         + _phase(book, logic_version)
-        + pack(STATE, book.last or 0, *rule_values, len(entries))
+        + pack(f"q{len(rule_values)}qB", book.last or 0, *rule_values, len(entries))
         + b"".join(pack(ENTRY, entry.time_ns, entry.interval_ns, entry.phase) for entry in entries)
     )
 
@@ -58,14 +62,15 @@ def _phase(book: Book, logic_version: int) -> bytes:
 def read(reader: SectionReader, state: EngineState) -> None:
     """Read the instruments into empty books."""
     (count,) = reader.take("I")
+    names = _rule_names(state.logic_version)
     for _ in range(count):
         terms = instrument(*reader.take(TERMS))
         reader.check(is_valid_instrument(terms), "invalid instrument terms")
         phase, under_halt = _read_phase(reader, state.logic_version)
-        last, *rule_values, entry_count = reader.take(STATE)
+        last, *rule_values, entry_count = reader.take(f"q{len(names)}qB")
         reader.check(0 <= last <= PRICE_MAX, "a last price out of range")
         rules = SetInstrumentRules(
-            instrument=terms.id, **dict(zip(RULES, map(decode_optional, rule_values), strict=True))
+            instrument=terms.id, **dict(zip(names, map(decode_optional, rule_values), strict=True))
         )
         reader.check(is_valid_rules(rules), "invalid instrument rules")
         book = Book(terms, rules, phase, under_halt, last or None)

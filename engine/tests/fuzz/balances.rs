@@ -45,7 +45,7 @@ impl BalanceChecker {
 
         for balance in engine.changed_wallets() {
             let floor = self.balances.insert(balance.wallet, balance).map_or(0, |before| available(&before).min(0));
-            let may_overdraw = matches!(events, [Event::TradeBusted(_)]) || balance.wallet.owner == EXTERNAL_OWNER;
+            let may_overdraw = matches!(events, [Event::TradeBusted(_), ..]) || balance.wallet.owner == EXTERNAL_OWNER;
             assert!(available(&balance) >= floor || may_overdraw, "{balance:?} is overdrawn");
         }
         assert!(engine.wallets().eq(self.balances.values().copied()), "every change is reported");
@@ -101,6 +101,13 @@ impl BalanceChecker {
             };
             Some((self.wallet(order.order_id, order.account, asset.name), units))
         });
-        sums(orders.chain(engine.pending_withdrawals().map(|(_, _, wallet, amount)| (wallet, amount.units))))
+        let orders = sums(orders);
+        assert!(
+            engine.wallets().all(|it| available(&it) >= 0 || !orders.contains_key(&it.wallet)),
+            "an order is uncovered"
+        );
+        sums(
+            orders.into_iter().chain(engine.pending_withdrawals().map(|(_, _, wallet, amount)| (wallet, amount.units))),
+        )
     }
 }

@@ -31,7 +31,10 @@ pub fn are_valid(session: u32, command: &Command, events: &[Event]) -> bool {
         Command::SetPhase(_) | Command::SetHalt(_) => {
             events.iter().any(is_phase_change) && events.iter().all(is_phase_change_effect)
         }
-        Command::BustTrade(_) => only(|event| matches!(event, Event::TradeBusted(_))),
+        Command::BustTrade(_) => {
+            matches!(events.first(), Some(Event::TradeBusted(_)))
+                && events[1..].iter().all(|event| is_cancelled(event, CancelReason::InsufficientFunds))
+        }
         Command::ReportTrade(_) => {
             matches!(events, [Event::Administered(_), Event::Filled(fill)] if fill.is_reported())
         }

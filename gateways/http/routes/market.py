@@ -5,7 +5,8 @@ from typing import Annotated
 
 from fastapi import APIRouter, Query, Request, Response
 
-from seriatim.engine import Funds
+from seriatim.engine import Funds, Instrument
+from seriatim.engine.amounts import EXACT
 from seriatim.gateways.http import schema
 from seriatim.gateways.http.addresses import is_proxied, websocket_base
 from seriatim.gateways.http.auth import Authenticator
@@ -52,10 +53,12 @@ class MarketRoutes:
         """List the venue's instruments."""
         self._authorize(request, Scope.READ)
         listed = await self._venue.instruments.listed()
+        minimums = self._venue.instruments.minimums()
         funding = _funding_fields(await self._funds.read() or Funds())
         return JsonResponse(
             [
                 {"symbol": it.symbol, "tick_size": f"{it.tick_size:f}", "lot_size": f"{it.lot_size:f}"}
+                | _minimum_fields(it, *minimums.get(it.id, (0, 0)))
                 | funding.get(it.id, {})
                 for it in listed
             ]
@@ -117,6 +120,15 @@ class MarketRoutes:
             self._auth.authorize(request, scope)
         else:
             self._public.take(request)
+
+
+def _minimum_fields(terms: Instrument, lots: int, value: int) -> dict[str, str]:
+    """Return the fields of `schema.Instrument` for the minimums that are set."""
+    amounts = {
+        "min_quantity": EXACT.multiply(terms.lot_size, lots),
+        "min_value": EXACT.multiply(EXACT.multiply(terms.tick_size, terms.lot_size), value),
+    }
+    return {name: f"{EXACT.normalize(amount):f}" for name, amount in amounts.items() if amount}
 
 
 def _funding_fields(funds: Funds) -> dict[int, dict[str, str | int]]:

@@ -1,8 +1,8 @@
 //! An instrument's reference data as a NumPy row.
 
-use engine::command::{Decimal, Instrument};
+use engine::command::{Decimal, Instrument, OrderMinimums};
 use engine::{Engine, ListingStatus};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 const LISTED: u8 = 0;
 const DELISTED: u8 = 1;
@@ -77,6 +77,33 @@ impl LinkedRow {
     /// The id and its successor, if the id is retired.
     pub(crate) fn retirement(&self) -> Option<(u32, Option<u32>)> {
         (self.terms.status != LISTED).then_some((self.terms.id, Some(self.successor).filter(|id| *id != 0)))
+    }
+}
+
+/// A [`LinkedRow`] with the instrument's order minimums.
+#[derive(Clone, Copy)]
+#[repr(C)]
+pub struct RowWithMinimums {
+    linked: LinkedRow,
+    /// Quantity and value; 0 for none.
+    minimums: [i64; 2],
+}
+
+impl RowWithMinimums {
+    /// All instruments, in the order of [`LinkedRow::all`].
+    pub(crate) fn all(engine: &Engine) -> Vec<Self> {
+        Vec::from_iter(LinkedRow::all(engine).into_iter().map(|linked| {
+            let OrderMinimums { quantity, value } = engine.order_minimums(linked.terms.id);
+            Self { linked, minimums: [quantity, value].map(|minimum| minimum.get().unwrap_or(0)) }
+        }))
+    }
+
+    /// The minimums of those `rows` that have any, by id.
+    pub(crate) fn minimums(rows: &[Self]) -> BTreeMap<u32, OrderMinimums> {
+        BTreeMap::from_iter(rows.iter().filter(|row| row.minimums != [0; 2]).map(|row| {
+            let [quantity, value] = row.minimums.map(|minimum| (minimum != 0).then_some(minimum).into());
+            (row.linked.terms.id, OrderMinimums { quantity, value })
+        }))
     }
 }
 

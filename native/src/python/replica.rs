@@ -4,7 +4,7 @@ use super::buffer::{Buffer, Plain, row_bytes};
 use super::call::{ForkAwareMutex, detached, lock};
 use super::engine::class::{Rows, flag, level_rows};
 use super::settings::{SettingsFields, settings_fields};
-use crate::engine::instruments::LinkedRow;
+use crate::engine::instruments::RowWithMinimums;
 use crate::engine::orders::LiveOrderRow;
 use crate::sequencer::replica::{State, apply_block, loaded_replica, new_replica};
 use pyo3::prelude::*;
@@ -234,7 +234,7 @@ impl ReplicaHandle {
     }
 
     fn instruments<'py>(&self, py: Python<'py>) -> Rows<'py> {
-        self.rows(py, |replica| LinkedRow::all(replica.engine()))
+        self.rows(py, |replica| RowWithMinimums::all(replica.engine()))
     }
 
     fn levels<'py>(&self, py: Python<'py>, instrument: u32, side: u8, depth: usize) -> Rows<'py> {

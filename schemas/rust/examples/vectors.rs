@@ -339,6 +339,13 @@ fn administration() -> Vec<Vector> {
             collar (collar_opt): Some(50), reference_price (reference_price_opt): Some(5_859_400),
             max_order_qty (max_order_qty_opt): Some(1_000), max_order_value (max_order_value_opt): Some(i64::MAX),
         }),
+        vector!(set_instrument_rules_extended_codec::SetInstrumentRulesExtended, SetInstrumentRulesExtendedEncoder,
+            SetInstrumentRulesExtendedDecoder, {
+            instrument: 7, band_low (band_low_opt): Some(1), band_high (band_high_opt): Some(2),
+            collar (collar_opt): Some(3), reference_price (reference_price_opt): None::<i64>,
+            max_order_qty (max_order_qty_opt): Some(8), max_order_value (max_order_value_opt): Some(9),
+            min_order_qty (min_order_qty_opt): Some(4), min_order_value (min_order_value_opt): Some(5),
+        }),
         vector!(set_phase_codec::SetPhase, SetPhaseEncoder, SetPhaseDecoder, {
             instrument (instrument_opt): None::<u32>, phase: TradingPhase::PreOpen,
         }),
@@ -428,6 +435,9 @@ fn follow_protocol() -> Vec<Vector> {
         }),
         vector!(instruments_request_codec::InstrumentsRequest, InstrumentsRequestEncoder, InstrumentsRequestDecoder, {
             correlation_id: 99, proof: &HASH, user: b"desk\0\0\0\0\0\0\0\0\0\0\0\0",
+        }),
+        vector!(instruments_options_codec::InstrumentsOptions, InstrumentsOptionsEncoder, InstrumentsOptionsDecoder, {
+            minimums: Boolean::True,
         }),
         vector!(instruments_codec::Instruments, InstrumentsEncoder, InstrumentsDecoder, {
             rows: 10, rows_left: 3, row_bytes: 40, crc: 7,

@@ -40,7 +40,7 @@ pub fn reject_text(reason: RejectReason) -> &'static str {
         RejectReason::Killed => "the kill switch of the session or account is engaged; an operator can release it",
         RejectReason::UnknownTrade => "the trade is unknown, too old or already busted",
         RejectReason::InvalidPhase => "the trading phase is unknown, its time is in the past, or its interval is shorter than one second",
-        RejectReason::InvalidRules => "a rule is out of range, or the price band's lower limit is above its upper limit",
+        RejectReason::InvalidRules => "a rule is out of range, a minimum is above its maximum, or the price band's lower limit is above its upper limit",
         RejectReason::InvalidLimits => "a value or id is out of range, cancel-on-disconnect is set for an account, or a grace period is set without cancel-on-disconnect",
         RejectReason::ScheduleFull => "the instrument has reached its limit of scheduled phases; clear its schedule first",
         RejectReason::UnknownSession => "no session with this id was ever opened",
@@ -66,7 +66,7 @@ pub fn reject_text(reason: RejectReason) -> &'static str {
         RejectReason::UnknownAsset => "the asset is not defined; check its name, or define it first",
         RejectReason::InvalidAsset => "an asset needs a valid name and 0 to 18 decimals that never change, base and quote must differ, and at most 4,096 assets can exist",
         RejectReason::InexactSizes => "a lot must be whole base units, and tick size times lot size whole quote units of at most five significant digits, each within the maximum supply",
-        RejectReason::InvalidFees => "fees need a funded instrument or an owner, rates within a cap of at most 10%, and a taker rate of at least 0; at most 65,536 owners' rates can be set",
+        RejectReason::InvalidFees => "fees need a funded instrument or an owner, rates within a cap of at most 10%, and a taker rate of at least 0; the number of owners' rates is limited",
         RejectReason::InstrumentHasOrders => "an instrument with live orders cannot be funded or change its fee cap; cancel its orders first",
         RejectReason::InvalidOwner => "the owner is unknown, ambiguous, removed, locked or closed, its name or account is not valid, or the transfer names the same wallet twice",
         RejectReason::InvalidAmount => "the amount must be positive, within the asset's maximum supply, and have no more decimals than the asset",
@@ -87,6 +87,8 @@ pub fn reject_text(reason: RejectReason) -> &'static str {
         RejectReason::InvalidKey => "the key was revoked, or issued with another customer or other settings, or a rate exceeds 999,999; create a new key",
         RejectReason::UnknownKey => "the customer has no such key; check the name and the hash",
         RejectReason::TooManyCustomers => "the customer has 256 keys, or the venue has reached its limit of customers, keys or clients",
+        RejectReason::QuantityBelowMinimum => "the quantity or the display quantity is below the instrument's minimum order quantity",
+        RejectReason::ValueBelowMinimum => "price times the quantity or the display quantity is below the instrument's minimum order value",
         RejectReason::NullVal => "",
     }
 }
@@ -115,7 +117,9 @@ pub fn cancel_text(reason: CancelReason) -> &'static str {
             "the instrument's symbol, tick size or lot size has changed"
         }
         CancelReason::Executed => "the quantity was executed in a reported trade",
-        CancelReason::InsufficientFunds => "insufficient funds when the stop order was triggered",
+        CancelReason::InsufficientFunds => {
+            "insufficient funds when the stop order was triggered, or after a trade bust"
+        }
         CancelReason::NullVal => "",
     }
 }

@@ -83,6 +83,8 @@ pub enum RejectReason {
     InvalidKey = 0x55_u8,
     UnknownKey = 0x56_u8,
     TooManyCustomers = 0x57_u8,
+    QuantityBelowMinimum = 0x5a_u8,
+    ValueBelowMinimum = 0x5b_u8,
     #[default]
     NullVal = 0xff_u8,
 }
@@ -172,6 +174,8 @@ impl From<u8> for RejectReason {
             0x55_u8 => Self::InvalidKey,
             0x56_u8 => Self::UnknownKey,
             0x57_u8 => Self::TooManyCustomers,
+            0x5a_u8 => Self::QuantityBelowMinimum,
+            0x5b_u8 => Self::ValueBelowMinimum,
             _ => Self::NullVal,
         }
     }
@@ -262,6 +266,8 @@ impl From<RejectReason> for u8 {
             RejectReason::InvalidKey => 0x55_u8,
             RejectReason::UnknownKey => 0x56_u8,
             RejectReason::TooManyCustomers => 0x57_u8,
+            RejectReason::QuantityBelowMinimum => 0x5a_u8,
+            RejectReason::ValueBelowMinimum => 0x5b_u8,
             RejectReason::NullVal => 0xff_u8,
         }
     }
@@ -354,6 +360,8 @@ impl core::str::FromStr for RejectReason {
             "InvalidKey" => Ok(Self::InvalidKey),
             "UnknownKey" => Ok(Self::UnknownKey),
             "TooManyCustomers" => Ok(Self::TooManyCustomers),
+            "QuantityBelowMinimum" => Ok(Self::QuantityBelowMinimum),
+            "ValueBelowMinimum" => Ok(Self::ValueBelowMinimum),
             _ => Ok(Self::NullVal),
         }
     }
@@ -444,6 +452,8 @@ impl core::fmt::Display for RejectReason {
             Self::InvalidKey => write!(f, "InvalidKey"),
             Self::UnknownKey => write!(f, "UnknownKey"),
             Self::TooManyCustomers => write!(f, "TooManyCustomers"),
+            Self::QuantityBelowMinimum => write!(f, "QuantityBelowMinimum"),
+            Self::ValueBelowMinimum => write!(f, "ValueBelowMinimum"),
             Self::NullVal => write!(f, "NullVal"),
         }
     }

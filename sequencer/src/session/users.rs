@@ -2,15 +2,17 @@
 
 use crate::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader};
 use engine::command::{CalendarCommand, SecretDigest};
-use engine::logic::{CALENDARS, CUSTOMERS, FUNDS, HALTS, LIFE_CYCLES, ORDER_ADDRESSING, REPORTED_TRADES, USER_STATUS};
+use engine::logic::{
+    CALENDARS, CUSTOMERS, FUNDS, HALTS, LIFE_CYCLES, ORDER_ADDRESSING, ORDER_MINIMUMS, REPORTED_TRADES, USER_STATUS,
+};
 use messages::assigned_kind::AssignedKind;
 use messages::roles::Roles;
 use messages::{
     ReadBuf, amend_instrument_codec, cancel_order_extended_codec, define_asset_codec, define_instrument_codec,
     delist_instrument_codec, deposit_codec, drop_copy_codec, list_client_codec, new_order_codec, open_session_codec,
     replace_order_extended_codec, report_execution_codec, report_trade_codec, revoke_key_codec,
-    set_customer_status_codec, set_fees_codec, set_halt_codec, set_kill_switch_codec, set_user_status_codec,
-    transfer_codec,
+    set_customer_status_codec, set_fees_codec, set_halt_codec, set_instrument_rules_extended_codec,
+    set_kill_switch_codec, set_user_status_codec, transfer_codec,
 };
 use std::collections::BTreeMap;
 
@@ -121,6 +123,9 @@ pub fn is_allowed(roles: Roles, template: u16, logic_version: u32) -> bool {
             roles.get_treasury()
         }
         list_client_codec::SBE_TEMPLATE_ID if logic_version >= CUSTOMERS => roles.get_gateway(),
+        set_instrument_rules_extended_codec::SBE_TEMPLATE_ID if logic_version >= ORDER_MINIMUMS => {
+            roles.get_administer()
+        }
         set_halt_codec::SBE_TEMPLATE_ID if logic_version >= HALTS => roles.get_administer(),
         set_user_status_codec::SBE_TEMPLATE_ID if logic_version >= USER_STATUS => roles.get_administer(),
         define_asset_codec::SBE_TEMPLATE_ID..=set_fees_codec::SBE_TEMPLATE_ID if logic_version >= FUNDS => {

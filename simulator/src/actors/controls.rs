@@ -227,6 +227,15 @@ fn set_rules(random: &mut Random) -> Vec<u8> {
     let mut rule = |low, high| maybe_between(random, low, high).filter(|_| !removes_all);
     let (low, high, collar, reference) = (rule(1, 99), rule(101, 250), rule(2, 40), rule(95, 105));
     let (quantity, value) = (rule(5, 20), rule(500, 2_000));
+    if let Some(maximum) = quantity.filter(|lots| lots % 2 == 0) {
+        return body(|bytes| {
+            message!(set_instrument_rules_extended_codec::SetInstrumentRulesExtendedEncoder, bytes, |rules| {
+                rules.instrument(instrument_id).band_low_opt(low).band_high_opt(high).collar_opt(collar);
+                rules.reference_price_opt(reference).max_order_qty_opt(quantity).max_order_value_opt(value);
+                rules.min_order_qty_opt(Some(maximum / 4)).min_order_value_opt(value.map(|value| value / 4))
+            })
+        });
+    }
     body(|bytes| {
         message!(set_instrument_rules_codec::SetInstrumentRulesEncoder, bytes, |rules| {
             rules.instrument(instrument_id).band_low_opt(low).band_high_opt(high).collar_opt(collar);

@@ -355,6 +355,7 @@ impl Checker {
         let denied = events.iter().any(is_denial);
         let admin_templates = define_instrument_codec::SBE_TEMPLATE_ID..=set_halt_codec::SBE_TEMPLATE_ID;
         let is_admin_command = admin_templates.contains(&template)
+            || template == messages::set_instrument_rules_extended_codec::SBE_TEMPLATE_ID
             || [set_user_status_codec::SBE_TEMPLATE_ID, amend_instrument_codec::SBE_TEMPLATE_ID].contains(&template)
             || (define_asset_codec::SBE_TEMPLATE_ID..=set_fees_codec::SBE_TEMPLATE_ID).contains(&template);
         let lacks_role = is_admin_command && !user.roles.get_administer()

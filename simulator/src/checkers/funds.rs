@@ -11,6 +11,7 @@ use engine::command::{Command, FundsCommand, Side, WalletId};
 use engine::event::{Administered, Event, Fill, TradeBusted};
 use engine::funds::FEES_OWNER;
 use engine::limits::TRADES_KEPT;
+use engine::logic::COVERED_ORDERS;
 use engine::rows::EventRow;
 use engine::{Engine, LOGIC_VERSION, Recipient, UserName};
 use ledger::{Ledger, Name};
@@ -94,7 +95,8 @@ impl FundsChecker {
         }
         // If a reject changes a wallet, the next audit finds that.
         self.unaudited_frames += u64::from(!matches!(events, [] | [Event::Rejected(_)]));
-        if self.unaudited_frames * AUDITED_PER_FRAME > self.ledger.wallet_count() + engine.live_orders() {
+        let is_bust = matches!(events.first(), Some(Event::TradeBusted(_)));
+        if is_bust || self.unaudited_frames * AUDITED_PER_FRAME > self.ledger.wallet_count() + engine.live_orders() {
             self.audit(engine)?;
         }
         Ok(())
@@ -106,18 +108,23 @@ impl FundsChecker {
         self.audits += u64::from(self.terms.has_assets());
         self.sessions.retain(|session| engine.has_orders(*session));
         let mut holds = Vec::from_iter(self.transfers.pending_withdrawals());
+        let withdrawals = holds.len();
         for order in self.sessions.iter().flat_map(|session| engine.live_orders_of(*session)) {
             let Some(market) = self.terms.market(order.instrument) else { continue };
             let ((owner, account), leaves) = (self.entered_by(order.order_id)?, order.quantity - order.filled);
-            let (asset, hold) = if order.side == Side::Buy {
+            let (asset, received, hold) = if order.side == Side::Buy {
                 let value = market.value(order.price.unwrap_or(0), leaves);
-                (market.quote, value + fee(value, market.fee_cap))
+                (market.quote, market.base, value + fee(value, market.fee_cap))
             } else {
-                (market.base, market.lot_units * i128::from(leaves))
+                (market.base, market.quote, market.lot_units * i128::from(leaves))
             };
             holds.push((WalletId { owner, account, asset }, hold));
+            holds.push((WalletId { owner, account, asset: received }, 0));
         }
         self.deficits += self.ledger.audit(engine, &holds)?;
+        if engine.logic_version() >= COVERED_ORDERS {
+            self.ledger.check_covered(&holds[withdrawals..])?;
+        }
         self.transfers.audit(engine)
     }
 

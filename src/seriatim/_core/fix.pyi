@@ -77,6 +77,10 @@ class Gateway:
 
     def retire_instruments(self, terms: NDArray[Any]) -> None: ...
     def deliver_instruments(self, terms: NDArray[Any]) -> None: ...
+    def set_order_minimums(self, rows: NDArray[Any]) -> None: ...
+    def set_market_minimums(self, rows: NDArray[Any] | None) -> None:
+        """Set the minimums that the market data port lists. After None, its security lists wait for the next call."""
+
     def set_books(self, books: Books) -> None:
         """Replace the books that are served. Another thread feeds them, and leaves their updates to the gateway."""
 

@@ -31,6 +31,8 @@ FINAL_REASONS = {FollowEnd.DENIED, FollowEnd.NOT_ALLOWED, FollowEnd.UNSUPPORTED_
 """The end reasons for which a retry would get the same response."""
 SEQ_TRAILER, SEQ_MARK = struct.Struct("<8sQ"), b"reflects"
 """Names the seq that a response must reflect. It precedes a request's other trailer."""
+Trailer = bytes | Callable[[int], bytes]
+"""The bytes after a request, or a function that returns them for the recorder's schema version."""
 
 
 def split_seq(trailer: bytes) -> tuple[int, bytes]:
@@ -62,7 +64,7 @@ class RecorderQuery:
         timeout_s: float,
         pool: RecorderConnectionPool | None = None,
         *,
-        trailer: bytes = b"",
+        trailer: Trailer = b"",
         is_current: bool = False,
         asks_node: bool = False,
         schema_version_min: int = 0,
@@ -204,7 +206,8 @@ class RecorderQuery:
     def _encode(self, correlation_id: int, nonce: bytes) -> bytes:
         self._end_seq = None
         seq = SEQ_TRAILER.pack(SEQ_MARK, self._seq) if self._seq and self.schema_version >= SCHEMA_VERSION_MIN else b""
-        return signed_request(self._config.key, self._request, correlation_id, nonce) + seq + self._trailer
+        trailer = self._trailer(self.schema_version) if callable(self._trailer) else self._trailer
+        return signed_request(self._config.key, self._request, correlation_id, nonce) + seq + trailer
 
     def _connect(self, now: float) -> None:
         if self._pool is not None:
@@ -329,7 +332,7 @@ def query_rows(
     request: MakeRequest,
     *layouts: np.dtype,
     pool: RecorderConnectionPool | None = None,
-    trailer: bytes = b"",
+    trailer: Trailer = b"",
     check: Callable[[], None] = lambda: None,
     is_current: bool = True,
 ) -> tuple[Any, np.ndarray]:

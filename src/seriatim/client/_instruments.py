@@ -8,11 +8,20 @@ from seriatim._common.virtual import VIRTUAL
 from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim._transport.recorder_query import query_rows
 from seriatim.config import ClientConfig
-from seriatim.engine.terms import LINKED_LISTING, LISTING, as_listings
-from seriatim.schemas import InstrumentsRequest
+from seriatim.engine.terms import LINKED_LISTING, LISTING, LISTING_WITH_MINIMUMS, as_listings, with_layout
+from seriatim.schemas import Boolean, InstrumentsOptions, InstrumentsRequest
 
 LINKS_TRAILER = b"lineages"
 """Appended to an `InstrumentsRequest` to get `LINKED_LISTING` rows."""
+LAYOUTS = LISTING_WITH_MINIMUMS, LINKED_LISTING, LISTING
+"""The rows that recorders send, newest first. Those of 0.3.0 are sorted by id, so their successors are unknown."""
+OPTIONS_SCHEMA_VERSION = 8
+
+
+def instruments_trailer(schema_version: int) -> bytes:
+    """Return the trailer that requests all the fields that a recorder has."""
+    has_options = schema_version >= OPTIONS_SCHEMA_VERSION
+    return InstrumentsOptions(minimums=Boolean.TRUE).encode() if has_options else LINKS_TRAILER
 
 
 def instruments(config: ClientConfig) -> np.ndarray:
@@ -28,24 +37,21 @@ def query_instruments(
     *,
     is_current: bool = True,
 ) -> np.ndarray:
-    """Like `instruments`, as a LINKED_LISTING array and with the options of `query_rows`."""
+    """Like `instruments`, as a LISTING_WITH_MINIMUMS array and with the options of `query_rows`."""
     if VIRTUAL.venue is not None:
         return VIRTUAL.venue.instruments()
 
     def request(correlation_id: int, proof: bytes) -> InstrumentsRequest:
         return InstrumentsRequest(correlation_id=correlation_id, proof=proof, user=config.user)
 
-    layouts = LINKED_LISTING, LISTING
     _, rows = query_rows(
         config,
         "the instruments",
         request,
-        *layouts,
+        *LAYOUTS,
         pool=pool,
-        trailer=LINKS_TRAILER,
+        trailer=instruments_trailer,
         check=check,
         is_current=is_current,
     )
-    if rows.dtype == LISTING:  # a recorder of 0.3.0 sorts its rows by id, so the successors are unknown
-        return np.array([(*row, 0, 0) for row in rows.tolist()], LINKED_LISTING)
-    return rows
+    return with_layout(rows, LISTING_WITH_MINIMUMS)

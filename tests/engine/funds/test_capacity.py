@@ -30,7 +30,7 @@ def test_assets_and_sources_are_limited(empty):
 
 @pytest.mark.soak
 def test_owners_rates_and_pending_withdrawals_are_limited():
-    full = FundedHarness(Engine())
+    full = FundedHarness(Engine(logic_version=8))
     full.accept(Asset("USD", 2))
     full.deposit("", "USD", 70_000)
     for number in range(1, 65_537):
@@ -41,6 +41,8 @@ def test_owners_rates_and_pending_withdrawals_are_limited():
         harness.accept(SetFees(0, "0.1", owner="u1"), SetFees(None, None, owner="u1"), SetFees(0, 0, owner="ann"))
         assert harness.do(Withdraw("chain", 65_537, "", "USD", 1)) == ["rejected: TOO_MANY_WITHDRAWALS"]
         harness.accept(SettleWithdrawal("chain", 65_538, 1, paid=True), Withdraw("chain", 65_539, "", "USD", 1))
+        harness.engine.follow_logic(9)
+        harness.accept(SetFees(0, 0, owner="bob"), Withdraw("chain", 65_540, "", "USD", 1))
 
 
 def open_wallets(engine: Engine | ReferenceEngine, count: int) -> None:
@@ -55,8 +57,8 @@ def open_wallets(engine: Engine | ReferenceEngine, count: int) -> None:
 
 
 @pytest.mark.parametrize("kind", ENGINES)
-def test_wallets_are_limited(kind):
-    harness, full = FundedHarness(kind()), ["rejected: TOO_MANY_WALLETS"]
+def test_wallets_are_limited_in_logic_8_even_if_empty(kind):
+    harness, full = FundedHarness(kind(logic_version=8)), ["rejected: TOO_MANY_WALLETS"]
     harness.accept(Asset("OAK", 0), Asset("USD", 2), MARKET)
     harness.deposit("ann", "USD", 100)
     harness.deposit("bob", "OAK", 100)
@@ -67,3 +69,8 @@ def test_wallets_are_limited(kind):
     transfer = Transfer("desk", 1, "bob", "dan", "OAK", 1)
     assert harness.do(transfer) == harness.do(Deposit("desk", 2, "dan", "OAK", 1)) == full
     harness.accept(replace(transfer, number=3, to_owner="ann"), Asset("USD", 2))
+    harness.accept(Transfer("desk", 4, "ann", "bob", "OAK", 1))
+    harness.cancel(1)
+    assert harness.do(Deposit("desk", 5, "dan", "OAK", 1)) == full
+    harness.engine.follow_logic(9)
+    harness.deposit("dan", "OAK", 1)

@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from seriatim.engine import (
+    Asset,
     BustTrade,
     CustomerAction,
     Deposit,
@@ -140,8 +141,10 @@ def test_a_retry_keeps_its_result_when_the_alias_has_become_ambiguous(market):
     assert results(market, first, replace(first, number=2)) == [1, "INVALID_OWNER"]
 
 
-def test_logic_8_credits_a_spelling_literally_and_those_funds_stay_within_reach(market):
+def test_logic_8_credits_a_spelling_literally_and_those_funds_stay_within_reach(empty):
+    market = empty
     market.engine.follow_logic(8)
+    market.accept(Asset("USD", 2))
     market.engine.session_opened(SESSION, "fix:real")
     assert [deposit(market, "key:dan"), *results(market, OPEN, CLIENT)] == [0, "UNKNOWN_COMMAND", "UNKNOWN_COMMAND"]
     market.engine.follow_logic(9)

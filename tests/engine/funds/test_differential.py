@@ -18,6 +18,7 @@ RARE = {
     *(f"{kind} repeated" for kind in ("Deposit", "Withdraw", "SettleWithdrawal", "Transfer")),
     *(f"cancelled: {reason}" for reason in ("INSUFFICIENT_FUNDS", "SELF_TRADE", "EXPIRED", "DAY_ENDED", "KILL_SWITCH")),
     *(f"Deposit rejected: {reason}" for reason in ("SUPPLY_EXCEEDED", "TRANSFER_GAP", "TRANSFER_NUMBER_REUSED")),
+    "cancel after a bust",
     "ReplaceOrder rejected: INSUFFICIENT_FUNDS",
     "Withdraw rejected: OWNER_IN_DEFICIT",
     "AmendInstrument rejected: INEXACT_SIZES",

@@ -88,6 +88,7 @@ def test_unfunded_and_reported_trades_and_their_busts_move_nothing(market):
     assert market.buy(2, 1000, 100, instrument=2) == NO_FUNDS
 
 
+@pytest.mark.parametrize("logic_version", [8], ids=["which keeps uncovered orders"])
 def test_a_deficit_blocks_new_spending_and_payouts_until_it_is_covered(market):
     market.cross()
     market.sell(1, 6, 500, ME)

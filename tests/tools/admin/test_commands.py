@@ -83,6 +83,9 @@ VALID = {
     "instrument rules 1 --tick-size 0.3 --lot-size 7 --max-value 100 --max-quantity 5": SetInstrumentRules(
         instrument=1, order_value_max=47, order_quantity_max=5
     ),
+    "instrument rules 1 --tick-size 0.3 --lot-size 7 --min-value 100 --min-quantity 5": SetInstrumentRules(
+        instrument=1, order_value_min=48, order_quantity_min=5
+    ),
     "instrument rules 1 --none": SetInstrumentRules(instrument=1),
     "instrument phase 1 opening-auction": SetPhase(TradingPhase.OPENING_AUCTION, 1),
     "instrument phase --all pre-open": SetPhase(TradingPhase.PRE_OPEN),

@@ -238,9 +238,11 @@ def test_own_rates_apply_and_a_bust_reports_the_deficits_that_it_leaves(venue: F
         events = administer(bob, NewOrder(1, 50, Side.BUY, 1, 100))
     assert venue.totals(asset) == {"alice": 101, "bob": 3, "venue:fees": 1}
     venue.run(f"funds transfer venue:fees venue:operator 1 {asset}")
-    venue.run(f"funds transfer alice bob 60 {asset}")
+    venue.run(f"funds transfer alice bob 50 {asset}")
+    number = venue.run(f"funds withdraw alice 10 {asset}")["number"]
     bust = venue.run(f"trade bust {events[events['kind'] == EventKind.FILLED].trade_id[0]}", "control")
     assert {each["owner"]: Decimal(each["available"]) for each in bust["deficits"]} == {"alice": -60, "venue:fees": -1}
+    assert [each["number"] for each in bust["uncovered_withdrawals"]] == [number]
     show = "admin", "show", venue.folder / "journal"
     assert json.loads(output_of(*show, "--json"))["funds"]["deficits"] == bust["deficits"]
     assert f"50 X USD {asset} 0% 2% 5%" in " ".join(output_of(*show, "--instrument", "X").split())

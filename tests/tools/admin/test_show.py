@@ -177,6 +177,8 @@ def test_json_has_all_settings_in_ticks_and_lots(journal: Path):
             "reference_price": 10_000,
             "order_quantity_max": 12_345,
             "order_value_max": 25_000_000,
+            "order_quantity_min": None,
+            "order_value_min": None,
         },
     }
     assert (daily["phase"], daily["interval_ns"], once["interval_ns"]) == ("CLOSED", DAY_NS, 0)

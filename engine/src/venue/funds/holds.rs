@@ -36,12 +36,15 @@ impl Hold {
         u128::from(factor) * u128::from(lots as u64)
     }
 
-    /// Holds the amount for `leaves` instead.
+    /// Holds the amount for `leaves` instead. Without leaves, the order is no longer live.
     #[inline(always)]
     pub(super) fn resize(&mut self, scale: &HoldScale, ladder: u32, leaves: i64, wallets: &mut Wallets) {
         let units = scale.units(Self::size(self.factor, leaves));
         let increase = units.wrapping_sub(std::mem::replace(&mut self.units, units));
         wallets.add_held(self.spent_wallet(ladder), increase);
+        if leaves == 0 {
+            self.wallets.into_iter().for_each(|wallet| wallets.unpin(wallet));
+        }
     }
 
     /// Returns the wallet that an order in this ladder spends.
@@ -93,6 +96,11 @@ impl Funds {
         &self.holds[slot as usize]
     }
 
+    /// Returns the slot and the hold of each live order that holds any funds.
+    pub fn live_holds(&self) -> impl Iterator<Item = (u32, &Hold)> {
+        (0..).zip(&self.holds).filter(|(_, hold)| hold.units != 0)
+    }
+
     /// Prefetches the holds in the slots that `slots` returns, if there are any holds.
     #[inline(always)]
     pub fn prefetch_holds(&self, slots: impl FnOnce() -> [u32; 2]) {
@@ -131,6 +139,7 @@ impl Funds {
         }
         self.holds[slot as usize] = Hold { units, ..self.taker };
         self.wallets.add_held(self.taker.spent_wallet(ladder), units);
+        self.taker.wallets.into_iter().for_each(|wallet| self.wallets.pin(wallet));
     }
 
     #[cold]
@@ -152,8 +161,9 @@ impl Funds {
     /// Releases the hold of a live order.
     #[inline(always)]
     pub fn on_removed(&mut self, slot: u32, ladder: u32) {
-        let hold = &self.holds[slot as usize];
-        self.wallets.add_held(hold.spent_wallet(ladder), hold.units.wrapping_neg());
+        let hold = &mut self.holds[slot as usize];
+        self.wallets.add_held(hold.spent_wallet(ladder), std::mem::take(&mut hold.units).wrapping_neg());
+        hold.wallets.into_iter().for_each(|wallet| self.wallets.unpin(wallet));
     }
 
     /// Adjusts the hold of a live order to its new leaves.

@@ -20,17 +20,20 @@ struct Key {
     user: u32,
     account: u32,
     book: u32,
+    /// The cache's revision.
+    revision: u32,
 }
 
-const EMPTY: (Key, [u32; 2]) = (Key { user: NONE, account: 0, book: NONE }, [NONE; 2]);
+const EMPTY: (Key, [u32; 2]) = (Key { user: NONE, account: 0, book: NONE, revision: 0 }, [NONE; 2]);
 
-/// A direct-mapped cache. Wallets are never deleted and a book's assets never change, so no entry becomes stale.
+/// A direct-mapped cache. A book's assets never change, so entries become stale only when a wallet is closed.
 #[derive(Debug, Default)]
 pub(super) struct WalletCache {
     /// The length is a power of two, or 0.
     entries: Vec<(Key, [u32; 2])>,
     /// The owner number of each user that has been looked up.
     owners: Vec<Option<u32>>,
+    revision: u32,
 }
 
 impl WalletCache {
@@ -55,6 +58,13 @@ impl WalletCache {
         self.entries[index as usize].1
     }
 
+    pub fn invalidate(&mut self) {
+        self.revision = self.revision.wrapping_add(1);
+        if self.revision == 0 {
+            self.entries.fill(EMPTY);
+        }
+    }
+
     pub fn grow(&mut self, wallets: usize) {
         self.entries.resize((wallets * ENTRIES_PER_WALLET).next_power_of_two().clamp(ENTRIES_MIN, ENTRIES_MAX), EMPTY);
     }
@@ -70,7 +80,7 @@ impl Funds {
         units: i128,
     ) -> Result<[u32; 2], RejectReason> {
         let FundsCheck { session, user, account, ladder, .. } = order;
-        let key = Key { user, account, book: book_of(ladder) };
+        let key = Key { user, account, book: book_of(ladder), revision: self.cache.revision };
         let index = self.cache.index(session, account, key.book);
         if self.cache.entries[index].0 != key {
             self.cache.entries[index] = (key, self.look_up_wallets(users, user, account, ladder, units)?);
@@ -95,14 +105,12 @@ impl Funds {
             [None, None] => Err(RejectReason::InsufficientFunds),
             found => {
                 check_available(units, found[ladder as usize % 2].map_or(0, |spent| self.wallets[spent].available()))?;
-                let ids = market.wallet_ids(*users.name(user), account);
-                self.wallets.check_capacity(&ids)?;
-                Ok(ids.map(|id| self.open_wallet(&id)))
+                self.open_wallets(market.wallet_ids(*users.name(user), account))
             }
         }
     }
 
-    /// Returns the owner number of a user that has a wallet and may trade with it.
+    /// Returns the owner number of a user that has or had a wallet and may trade with it.
     fn owner_number(&mut self, users: &Users, user: u32) -> Option<u32> {
         self.cache.owners.resize(users.count() as usize, None);
         let owner = &mut self.cache.owners[user as usize];

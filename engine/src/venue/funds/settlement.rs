@@ -10,26 +10,31 @@ use crate::venue::busts::{Trade, index_of};
 use crate::venue::ladder_ids::{book_of, opposite, side_of};
 use std::hint::select_unpredictable;
 
-/// The wallets and rates with which a trade was settled.
+/// The owners and rates with which a trade was settled. Its wallets may have been closed since.
 #[derive(Clone, Copy, Debug, Default)]
 #[repr(align(32))]
 pub(crate) struct Settlement {
     pub trade_id: u64,
-    /// The taker's quote and base wallet.
-    pub taker: [u32; 2],
-    /// The maker's quote and base wallet.
-    pub maker: [u32; 2],
+    /// The owner numbers of the taker and the maker.
+    pub owners: [u32; 2],
     pub rates: FeeRates,
 }
 
 impl Settlement {
-    /// Returns the payments of the quantity, the value, the taker's fee and the maker's fee.
-    fn payments(&self, market: &Market, taker_side: Side, price: i64, quantity: i64) -> [Payment; 4] {
+    /// Returns the payments of the quantity, the value, the taker's fee and the maker's fee. `wallets` are the
+    /// taker's quote and base wallet, those of the maker, and the wallet for fees.
+    fn payments(
+        &self,
+        market: &Market,
+        wallets: [u32; 5],
+        taker_side: Side,
+        price: i64,
+        quantity: i64,
+    ) -> [Payment; 4] {
         let units = market.funding.lot_units * i128::from(quantity);
         let value = market.funding.tick_lot_units * Hold::size(price as u64, quantity) as i128;
         let bought = |units: i128| if taker_side == Side::Buy { units } else { -units };
-        let ([taker_quote, taker_base], [maker_quote, maker_base]) = (self.taker, self.maker);
-        let to = market.fees_wallet;
+        let [taker_quote, taker_base, maker_quote, maker_base, to] = wallets;
         [
             Payment { kind: PostingKind::Trade, from: maker_base, to: taker_base, units: bought(units) },
             Payment { kind: PostingKind::Trade, from: taker_quote, to: maker_quote, units: bought(value) },
@@ -87,10 +92,11 @@ impl Funds {
         hold.resize(market.scale(ladder), ladder, maker_leaves, &mut self.wallets);
         let (taker, maker) = (self.taker.wallets, hold.wallets);
         let rates = self.rates.charged(market, &mut self.wallets, [taker[0], maker[0]], is_auction);
-        self.settlements.record(Settlement { trade_id, taker, maker, rates });
+        let owners = [self.wallets[taker[0]].owner, self.wallets[maker[0]].owner];
+        self.settlements.record(Settlement { trade_id, owners, rates });
         let (fees, scale, wallets) = (market.fill_fees(rates), &market.trade_scale, &mut self.wallets);
         let Some(size) = scale.narrow(Hold::size(price as u64, quantity)).filter(|_| wallets.changes.is_none()) else {
-            self.pay_separately(trade_id, opposite(ladder), price, quantity);
+            self.pay_separately(trade_id, slot, opposite(ladder), price, quantity);
             return fees;
         };
         // The net result of `Settlement::payments`, without a branch on the side.
@@ -108,33 +114,44 @@ impl Funds {
     /// Makes the payments of a trade that needs postings or 128-bit factors.
     #[inline(never)]
     #[cold]
-    fn pay_separately(&mut self, trade_id: u64, taker_ladder: u32, price: i64, quantity: i64) {
+    fn pay_separately(&mut self, trade_id: u64, maker_slot: u32, taker_ladder: u32, price: i64, quantity: i64) {
         let market = &self.markets[book_of(taker_ladder)];
         let settlement = self.settlements.get(trade_id).expect("the settlement was just recorded");
-        for payment in settlement.payments(market, side_of(taker_ladder), price, quantity) {
+        let (taker, maker) = (self.taker.wallets, self.hold(maker_slot).wallets);
+        let wallets = [taker[0], taker[1], maker[0], maker[1], market.fees_wallet];
+        for payment in settlement.payments(market, wallets, side_of(taker_ladder), price, quantity) {
             self.wallets.pay(payment, Some((trade_id, market.instrument)));
         }
     }
 
     /// Reverses the settlement of a trade, if it had one, and returns its fees. Fails, with no change, if a deficit
-    /// would exceed its asset's maximum.
+    /// would exceed its asset's maximum, or a closed wallet cannot be reopened.
     pub fn reverse(&mut self, trade_id: u64, trade: &Trade, book: u32) -> Result<FillFees, RejectReason> {
-        let Some(settlement) = self.settlements.get(trade_id) else { return Ok(FillFees::NONE) };
-        let market = &self.markets[book];
-        let refunds = settlement.payments(market, trade.taker_side, trade.price, trade.quantity).map(|payment| {
+        let Some(&settlement) = self.settlements.get(trade_id) else { return Ok(FillFees::NONE) };
+        let (market, [taker, maker]) = (self.markets[book], settlement.owners.map(|it| *self.wallets.owner_name(it)));
+        let (taker, maker) =
+            (market.wallet_ids(taker, trade.taker.account), market.wallet_ids(maker, trade.maker.account));
+        let ids = [taker[0], taker[1], maker[0], maker[1], market.funding.quote.fees_wallet()];
+        // Until the wallets are open, the payments name them by their index in `ids`.
+        let payments = settlement.payments(&market, [0, 1, 2, 3, 4], trade.taker_side, trade.price, trade.quantity);
+        let refunds = payments.map(|payment| {
             let kind = if payment.kind == PostingKind::Fee { PostingKind::FeeRefund } else { PostingKind::Bust };
             Payment { kind, units: -payment.units, ..payment }
         });
         let legs = refunds.iter().flat_map(|refund| [(refund.from, -refund.units), (refund.to, refund.units)]);
-        for (wallet, _) in legs.clone() {
-            let change: i128 = legs.clone().filter(|leg| leg.0 == wallet).map(|leg| leg.1).sum();
-            let asset = &self.assets[&self.wallets.id(wallet).asset].definition;
-            if self.wallets[wallet].available() + change < -asset.max_units() {
+        for id in &ids {
+            let change: i128 = legs.clone().filter(|leg| ids[leg.0 as usize] == *id).map(|leg| leg.1).sum();
+            let available = self.wallets.find(id).map_or(0, |wallet| self.wallets[wallet].available());
+            if available + change < -self.assets[&id.asset].definition.max_units() {
                 return Err(RejectReason::SupplyExceeded);
             }
         }
-        refunds.iter().for_each(|refund| self.wallets.pay(*refund, Some((trade_id, market.instrument))));
-        legs.for_each(|(wallet, _)| self.wallets.note_deficit(wallet));
+        let wallets = self.open_wallets(ids)?;
+        for refund in refunds {
+            let [from, to] = [refund.from, refund.to].map(|index| wallets[index as usize]);
+            self.wallets.pay(Payment { from, to, ..refund }, Some((trade_id, market.instrument)));
+        }
+        wallets.into_iter().for_each(|wallet| self.wallets.note_deficit(wallet));
         Ok(market.fill_fees(settlement.rates))
     }
 }

@@ -2,10 +2,10 @@
 
 use super::AssetEntry;
 use super::records::{Balance, DecidedTransfer, FEES_OWNER, Posting, PostingKind};
-use crate::collections::registry::Registry;
-use crate::limits::{ASSETS_MAX, WALLETS_MAX};
+use crate::collections::heap::{Heap, NOT_IN_HEAP};
+use crate::collections::registry::{Key, Registry};
+use crate::limits::ASSETS_MAX;
 use crate::protocol::command::{FeeRates, WalletId};
-use crate::protocol::event::RejectReason;
 use crate::protocol::fees::Amount;
 use crate::protocol::hash;
 use crate::venue::users::{OPERATOR, UserName, is_user_name};
@@ -42,7 +42,8 @@ pub(crate) struct Wallet {
     weight: u64,
     /// The owner's number.
     pub owner: u32,
-    decimals: u8,
+    /// The number of live orders and pending withdrawals that need it, plus one for the venue's own wallets.
+    pins: u32,
     cached_rates: CachedRates,
 }
 
@@ -53,6 +54,32 @@ impl Wallet {
     pub fn available(&self) -> i128 {
         self.total.wrapping_sub(self.held)
     }
+}
+
+/// A wallet's id in numbers.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+struct WalletKey {
+    owner: u32,
+    account: u32,
+    asset: u32,
+}
+
+impl Key for WalletKey {
+    #[inline]
+    fn bits(self) -> u64 {
+        u64::from(self.account) << 32 ^ u64::from(self.owner) << ASSETS_MAX.ilog2() ^ u64::from(self.asset)
+    }
+}
+
+/// The fields of a wallet that orders do not use.
+#[derive(Debug)]
+struct Details {
+    id: WalletId,
+    /// The asset's number.
+    asset: u32,
+    decimals: u8,
+    /// Its position among the unused wallets.
+    position: u32,
 }
 
 /// A movement of units between two wallets of one asset; in the other direction if they are negative.
@@ -90,28 +117,24 @@ impl Changes {
     }
 }
 
-/// All wallets, numbered as they are opened. Owners are numbered apart from users, since they need not have logged on.
-/// No event or snapshot depends on either number.
+/// All wallets by number. Owners are numbered apart from users, since they need not have logged on, and keep their
+/// numbers when their wallets close. No event or snapshot depends on either number.
 #[derive(Debug, Default)]
 pub(crate) struct Wallets {
     wallets: Vec<Wallet>,
-    ids: Vec<WalletId>,
+    details: Vec<Details>,
     by_id: BTreeMap<WalletId, u32>,
-    by_key: Registry,
+    by_key: Registry<WalletKey>,
+    /// The wallets without a total or a pin. It has capacity for all, so that an order never allocates.
+    unused: Heap<WalletId>,
     /// Owner numbers by name. Integers compare faster than bytes.
     owners: BTreeMap<u128, u32>,
+    owner_names: Vec<UserName>,
     /// Owner and number of each wallet that is in deficit, and of some that no longer are.
     deficits: BTreeSet<(u32, u32)>,
     weighted_totals: u64,
     weighted_holds: u64,
     pub changes: Option<Box<Changes>>,
-}
-
-const _: () = assert!(WALLETS_MAX * ASSETS_MAX <= 1 << 32, "an owner and an asset fit half of a key");
-
-#[inline]
-fn key_of(owner: u32, account: u32, asset: u32) -> u64 {
-    u64::from(account) << 32 | u64::from(owner << ASSETS_MAX.ilog2() | asset)
 }
 
 impl Wallets {
@@ -143,56 +166,107 @@ impl Wallets {
     /// Like [`Wallets::find`], in constant time.
     #[inline]
     pub fn find_by_numbers(&self, owner: u32, account: u32, asset: u32) -> Option<u32> {
-        self.by_key.find(key_of(owner, account, asset))
+        self.by_key.find(WalletKey { owner, account, asset })
     }
 
-    /// Returns the number of an owner that has a wallet.
+    /// Returns the number of an owner that has or had a wallet.
     pub fn owner(&self, name: &UserName) -> Option<u32> {
         self.owners.get(&u128::from_le_bytes(*name)).copied()
     }
 
+    pub fn owner_name(&self, owner: u32) -> &UserName {
+        &self.owner_names[owner as usize]
+    }
+
+    pub(super) fn intern_owner(&mut self, name: &UserName) -> u32 {
+        *self.owners.entry(u128::from_le_bytes(*name)).or_insert_with(|| {
+            self.owner_names.push(*name);
+            self.owner_names.len() as u32 - 1
+        })
+    }
+
     pub fn id(&self, wallet: u32) -> &WalletId {
-        &self.ids[wallet as usize]
+        &self.details[wallet as usize].id
     }
 
     pub fn balance(&self, wallet: u32) -> Balance {
-        let Wallet { total, held, decimals, .. } = self[wallet];
+        let Wallet { total, held, .. } = self[wallet];
+        let decimals = self.details[wallet as usize].decimals;
         let [total, held] = [total, held].map(|units| Amount { units, decimals });
         Balance { wallet: *self.id(wallet), total, held }
     }
 
-    /// Returns the wallets of one or all owners, sorted by id.
+    /// Returns the wallets of one or all owners, sorted by id. They may be empty.
     pub fn in_order(&self, owner: Option<UserName>) -> impl Iterator<Item = u32> {
         let first = WalletId { owner: owner.unwrap_or_default(), account: 0, asset: [0; 16] };
         let own = self.by_id.range(first..).take_while(move |(id, _)| owner.is_none_or(|owner| owner == id.owner));
         own.map(|(_, &wallet)| wallet)
     }
 
-    /// Checks that those of `ids` that are not open can be opened.
-    pub fn check_capacity(&self, ids: &[WalletId]) -> Result<(), RejectReason> {
-        let missing = ids.iter().filter(|id| self.find(id).is_none()).count();
-        if self.wallets.len() + missing <= WALLETS_MAX { Ok(()) } else { Err(RejectReason::TooManyWallets) }
+    pub(super) fn unused_count(&self) -> usize {
+        self.unused.count()
     }
 
-    pub(super) fn open(&mut self, id: &WalletId, asset: &AssetEntry) -> u32 {
-        let next_owner = self.owners.len() as u32;
-        let owner = *self.owners.entry(u128::from_le_bytes(id.owner)).or_insert(next_owner);
-        let wallet = self.by_key.add(key_of(owner, id.account, asset.number));
+    /// Opens a wallet. With `replaces`, it closes the unused wallet with the lowest id, and takes its number.
+    pub(super) fn open(&mut self, id: &WalletId, owner: u32, asset: &AssetEntry, replaces: bool) -> u32 {
+        let key = WalletKey { owner, account: id.account, asset: asset.number };
         let weight = hash::chain_blocks(hash::SEED, &id.blocks()) | 1;
-        self.wallets.push(Wallet {
-            total: 0,
-            held: 0,
-            weight,
-            owner,
-            decimals: asset.definition.decimals,
-            cached_rates: CachedRates::default(),
-        });
-        self.ids.push(*id);
+        let entry = Wallet { total: 0, held: 0, weight, owner, pins: 0, cached_rates: CachedRates::default() };
+        let details = Details { id: *id, asset: key.asset, decimals: asset.definition.decimals, position: NOT_IN_HEAP };
+        let wallet = if replaces {
+            let (closed, wallet) = self.unused.first().expect("the caller has checked the capacity");
+            self.pin(wallet); // takes it out of the heap
+            let Wallet { owner, .. } = std::mem::replace(&mut self.wallets[wallet as usize], entry);
+            let Details { asset, .. } = std::mem::replace(&mut self.details[wallet as usize], details);
+            self.by_key.replace(WalletKey { owner, account: closed.account, asset }, key);
+            self.by_id.remove(&closed);
+            self.deficits.remove(&(owner, wallet));
+            wallet
+        } else {
+            self.wallets.push(entry);
+            self.details.push(details);
+            self.unused.reserve(self.wallets.len());
+            self.by_key.add(key)
+        };
         self.by_id.insert(*id, wallet);
+        self.update_unused(wallet);
         if let Some(changes) = &mut self.changes {
             changes.wallets.push(wallet);
         }
         wallet
+    }
+
+    /// Keeps a wallet open, even if it is empty, until [`Wallets::unpin`].
+    #[inline(always)]
+    pub fn pin(&mut self, wallet: u32) {
+        self.add_pins(wallet, 1);
+    }
+
+    #[inline(always)]
+    pub fn unpin(&mut self, wallet: u32) {
+        self.add_pins(wallet, -1);
+    }
+
+    #[inline(always)]
+    fn add_pins(&mut self, wallet: u32, pins: i32) {
+        let entry = &mut self.wallets[wallet as usize];
+        entry.pins = entry.pins.wrapping_add_signed(pins);
+        if entry.total == 0 && entry.pins <= 1 {
+            self.update_unused(wallet);
+        }
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn update_unused(&mut self, wallet: u32) {
+        let is_unused = self[wallet].total == 0 && self[wallet].pins == 0;
+        let Details { id, position, .. } = self.details[wallet as usize];
+        let on_move = |moved: u32, position| self.details[moved as usize].position = position;
+        match (is_unused, position != NOT_IN_HEAP) {
+            (true, false) => self.unused.push(id, 0, wallet, on_move),
+            (false, true) => self.unused.remove(position, on_move),
+            _ => {}
+        }
     }
 
     /// Returns a wallet's owner, and its cache of that owner's rates.
@@ -217,12 +291,17 @@ impl Wallets {
     #[inline(always)]
     pub fn add_totals<const N: usize>(&mut self, changes: [(u32, i128); N]) {
         let (wallets, mut weighted) = (&mut self.wallets[..], self.weighted_totals);
+        let mut touches_zero = false;
         for &(wallet, units) in &changes {
             let entry = &mut wallets[wallet as usize];
             entry.total = entry.total.wrapping_add(units);
+            touches_zero |= (entry.total == 0) | (entry.total == units);
             weighted = weighted.wrapping_add(entry.weight.wrapping_mul(units as u64));
         }
         self.weighted_totals = weighted;
+        if touches_zero {
+            changes.iter().for_each(|&(wallet, _)| self.update_unused(wallet));
+        }
     }
 
     /// Makes a payment and records its postings. `trade` is the id and the instrument of its trade.
@@ -232,8 +311,9 @@ impl Wallets {
         for (number, units) in [(payer, -units.abs()), (payee, units.abs())] {
             self.add_totals([(number, units)]);
             if let Some(changes) = self.changes.as_mut().filter(|_| units != 0) {
-                let (wallet, entry) = (self.ids[number as usize], &self.wallets[number as usize]);
-                let [amount, total] = [units, entry.total].map(|units| Amount { units, decimals: entry.decimals });
+                let Details { id: wallet, decimals, .. } = self.details[number as usize];
+                let [amount, total] =
+                    [units, self.wallets[number as usize].total].map(|units| Amount { units, decimals });
                 changes.postings.push(Posting { kind, wallet, amount, total, trade_id, instrument });
                 changes.wallets.push(number);
             }
@@ -245,6 +325,11 @@ impl Wallets {
         if self[wallet].available() < 0 {
             self.deficits.insert((self[wallet].owner, wallet));
         }
+    }
+
+    /// Returns the wallets whose available amount is negative.
+    pub fn in_deficit(&self) -> impl Iterator<Item = u32> {
+        self.deficits.iter().map(|&(_, wallet)| wallet).filter(|&wallet| self[wallet].available() < 0)
     }
 
     /// Returns true if any wallet of the owner has a negative available amount.

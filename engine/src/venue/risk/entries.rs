@@ -5,6 +5,7 @@
 use super::rate::RateWindow;
 use crate::collections::registry::Registry;
 use crate::limits::RISK_ENTRIES_MAX;
+use crate::logic::owner_limit;
 use crate::protocol::command::RiskScope;
 use crate::protocol::optional::Optional;
 use crate::venue::users::OPERATOR_NUMBER;
@@ -124,8 +125,8 @@ impl Entries {
     }
 
     /// Adds a new entry without limits and returns its index, or `None` if the table is full.
-    pub fn add(&mut self, scope: Scope, id: u32) -> Option<u32> {
-        if self.configured >= RISK_ENTRIES_MAX {
+    pub fn add(&mut self, scope: Scope, id: u32, logic_version: u32) -> Option<u32> {
+        if self.configured >= owner_limit(RISK_ENTRIES_MAX, logic_version) {
             return None;
         }
         self.configured += 1;
@@ -173,12 +174,13 @@ fn key_of(scope: Scope, user: u32, id: u32) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::logic::LOGIC_VERSION;
 
     #[test]
     fn a_session_and_an_account_with_the_same_id_have_separate_entries() {
         let mut entries = Entries::default();
-        let session = entries.add(Scope::Session, 7).expect("the table is not full");
-        let account = entries.add(Scope::Account, 7).expect("the table is not full");
+        let session = entries.add(Scope::Session, 7, LOGIC_VERSION).expect("the table is not full");
+        let account = entries.add(Scope::Account, 7, LOGIC_VERSION).expect("the table is not full");
         entries[account].killed = true;
         assert!(!entries[session].killed);
         assert_eq!(entries.find(Scope::Session, 7), Some(session));
@@ -189,8 +191,8 @@ mod tests {
     #[test]
     fn the_table_holds_exactly_its_limit() {
         let mut entries = Entries::default();
-        assert!((0..RISK_ENTRIES_MAX as u32).all(|id| entries.add(Scope::Account, id) == Some(id)));
-        assert_eq!(entries.add(Scope::Session, 1), None);
+        assert!((0..RISK_ENTRIES_MAX as u32).all(|id| entries.add(Scope::Account, id, LOGIC_VERSION) == Some(id)));
+        assert_eq!(entries.add(Scope::Session, 1, LOGIC_VERSION), None);
         assert_eq!(entries.find(Scope::Account, 65_535), Some(65_535));
         assert_eq!(entries.iter().count(), RISK_ENTRIES_MAX);
     }

@@ -11,6 +11,7 @@ use fix::client::drop_copy::SourceList;
 use fix::client::{Profile, RecordedEvents, Renumbering, SessionOptions, SessionState};
 use fix::session::dictionary::Dictionary;
 use fix::trading::execution::Version;
+use fix::trading::instruments::MinimumsById;
 use fix::wire::write::CompIds;
 pub use gateways_io::acceptor::ClientId;
 use sequencer::ingress::credentials::Credential;
@@ -216,6 +217,8 @@ pub enum OrderMessage {
     Dictionary(Box<Dictionary>),
     /// The instrument ids that were delisted or amended.
     Retired(Vec<u32>),
+    /// Replaces all order minimums.
+    Minimums(MinimumsById),
     /// All instruments, and their phases.
     Instruments(Vec<(Instrument, TradingPhase)>),
     /// Stops the gateway.

@@ -9,6 +9,7 @@ use crate::message_log::MessageLog;
 use fix::market::book_copy::CopyRequest;
 use fix::market::feed::Feed;
 use fix::session::dictionary::Dictionary;
+use fix::trading::instruments::MinimumsById;
 use gateways_io::acceptor::{AcceptedConnection, Acceptor};
 use gateways_io::books::{FeedReceiver, ReceiverHandle};
 use gateways_io::connection::READ_BYTES;
@@ -23,6 +24,8 @@ use std::sync::{Arc, PoisonError};
 pub enum MarketMessage {
     /// Replaces the books that are served.
     Books(Arc<ReceiverHandle>),
+    /// Replaces all order minimums, or with `None` marks them as outdated.
+    Minimums(Option<MinimumsById>),
     /// Admits a client.
     Admit {
         /// The connection.
@@ -164,6 +167,12 @@ impl MarketAgent {
                         "the venue was restored, or the market data now comes from another venue; log on again";
                     self.logouts.extend(self.connections.keys().map(|id| (*id, reason.into())));
                 }
+                self.feed.instruments.minimums = previous_feed.instruments.minimums;
+                self.feed.awaits_minimums = previous_feed.awaits_minimums;
+            }
+            MarketMessage::Minimums(None) => self.feed.awaits_minimums = true,
+            MarketMessage::Minimums(Some(minimums)) => {
+                (self.feed.instruments.minimums, self.feed.awaits_minimums) = (minimums, false);
             }
             MarketMessage::Admit { client, admission } => {
                 if let Some(connection) = self.connections.get_mut(&client) {

@@ -9,6 +9,7 @@ use crate::renumbering::RenumberingTask;
 use crate::timing::StageLatencies;
 use crate::venue::VenueLink;
 use client::link::Slot;
+use engine::command::{Instrument, TradingPhase};
 use fix::session::dictionary::Dictionary;
 use fix::trading::instruments::Instruments;
 use gateways_io::connection::READ_BYTES;
@@ -189,14 +190,9 @@ impl<E: Environment> OrderEntry<E> {
                 self.renumberings.push(RenumberingTask::new(*claim, numbers, &mut self.shared, link_ns));
             }
             OrderMessage::Dictionary(dictionary) => self.shared.dictionaries.push(dictionary.into()),
+            OrderMessage::Minimums(minimums) => self.shared.instruments.minimums = minimums,
             OrderMessage::Retired(ids) => ids.into_iter().for_each(|id| _ = self.shared.instruments.retire(id)),
-            OrderMessage::Instruments(instruments) => {
-                for (instrument, phase) in instruments {
-                    self.shared.instruments.define(instrument);
-                    self.shared.instruments.set_phase(instrument.id, phase);
-                }
-                self.finish_lookup();
-            }
+            OrderMessage::Instruments(instruments) => self.finish_lookup(instruments),
             OrderMessage::Stop => {
                 self.stop_deadline_ns = Some(now_ns + STOP_NS);
                 for (id, connection) in &mut self.connections {
@@ -207,8 +203,12 @@ impl<E: Environment> OrderEntry<E> {
         }
     }
 
-    /// Resumes the clients that have waited for the instruments.
-    fn finish_lookup(&mut self) {
+    /// Adds the instruments, and resumes the clients that have waited for them.
+    fn finish_lookup(&mut self, instruments: Vec<(Instrument, TradingPhase)>) {
+        for (instrument, phase) in instruments {
+            self.shared.instruments.define(instrument);
+            self.shared.instruments.set_phase(instrument.id, phase);
+        }
         let (served, needs_another_lookup) = self.shared.lookups.finish();
         if needs_another_lookup {
             self.shared.send(ConductorRequest::Instruments);

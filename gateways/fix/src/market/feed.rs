@@ -36,6 +36,8 @@ pub struct Trade {
 pub struct Feed {
     /// All listed instruments.
     pub instruments: Instruments,
+    /// True while their minimums, which come from a recorder, may be outdated.
+    pub awaits_minimums: bool,
     /// Instruments that changed in this cycle, without duplicates.
     pub changed: Vec<u32>,
     /// Instruments rebuilt from a snapshot in this cycle. Some of their trades may be missing.

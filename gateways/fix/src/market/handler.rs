@@ -199,7 +199,8 @@ impl MarketDataHandler {
         let (mut waiting, mut parser) = (std::mem::take(&mut self.waiting), std::mem::take(&mut self.parser));
         let mut retry_ns = None;
         while let Some(bytes) = waiting.get(0) {
-            let timeout_ns = if feed.is_current() { UNKNOWN_SYMBOL_TIMEOUT_NS } else { NO_DATA_TIMEOUT_NS };
+            let has_data = feed.is_current() && !feed.awaits_minimums;
+            let timeout_ns = if has_data { UNKNOWN_SYMBOL_TIMEOUT_NS } else { NO_DATA_TIMEOUT_NS };
             let deadline_ns = self.waiting_since_ns + timeout_ns;
             if parser.read(bytes).is_some_and(|message| !self.respond(&message, feed, now_ns, now_ns >= deadline_ns)) {
                 retry_ns = Some(deadline_ns);
@@ -281,6 +282,7 @@ impl MarketDataHandler {
             TRADING_SESSION_STATUS_REQUEST if feed.is_current() => {
                 self.outgoing.send_encoded(self.responder.session_status(message, 0, &feed.instruments), now_ns);
             }
+            SECURITY_LIST_REQUEST if feed.awaits_minimums && !is_timed_out => return false,
             SECURITY_LIST_REQUEST if feed.is_current() => {
                 let Self { responder, outgoing, .. } = self;
                 responder.list(message, 0, &feed.instruments, &mut |command| outgoing.send_encoded(command, now_ns));

@@ -3,6 +3,7 @@
 use crate::trading::order_tags::{MARKET_DATA_REQUEST, SECURITY_ID, SECURITY_ID_SOURCE, SYMBOL};
 use crate::wire::message::Message;
 pub use engine::command::Instrument;
+use engine::command::OrderMinimums;
 use messages::trading_phase::TradingPhase;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,9 +22,14 @@ const VENUE_PHASES: [TradingPhase; 5] = [
     TradingPhase::Halt,
 ];
 
+/// The order minimums of the instruments that have any.
+pub type MinimumsById = BTreeMap<u32, OrderMinimums>;
+
 /// The instruments known to the gateway.
 #[derive(Clone, Debug, Default)]
 pub struct Instruments {
+    /// As of the last lookup.
+    pub minimums: MinimumsById,
     /// By id.
     terms: Vec<Option<Instrument>>,
     by_symbol: BTreeMap<[u8; 16], u32>,

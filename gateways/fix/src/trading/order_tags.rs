@@ -71,6 +71,7 @@ pub const TOTAL_AFFECTED_ORDERS: Tag = 533;
 pub const SECURITY_LIST_REQUEST_TYPE: Tag = 559;
 pub const SECURITY_REQUEST_RESULT: Tag = 560;
 pub const ROUND_LOT: Tag = 561;
+pub const MIN_TRADE_VOL: Tag = 562;
 pub const TRAD_SES_STATUS_REJ_REASON: Tag = 567;
 pub const CUST_ORDER_CAPACITY: Tag = 582;
 pub const MASS_STATUS_REQ_ID: Tag = 584;

@@ -32,7 +32,7 @@ pub fn ord_rej_reason(reason: RejectReason, version: Version) -> u8 {
         | RejectReason::InvalidMinimumQuantity
         | RejectReason::InvalidExpireTime
         | RejectReason::InvalidInstructions => 11,
-        RejectReason::InvalidQuantity => 13,
+        RejectReason::InvalidQuantity | RejectReason::QuantityBelowMinimum | RejectReason::ValueBelowMinimum => 13,
         RejectReason::AnotherUsers => 15,
         _ => 0,
     }

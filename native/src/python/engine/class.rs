@@ -1,7 +1,7 @@
 //! The class `Engine`. After a panic, every call raises `EngineFault`.
 
 use super::executor::Executor;
-use crate::engine::instruments::{InstrumentRow, LinkedRow};
+use crate::engine::instruments::{InstrumentRow, LinkedRow, RowWithMinimums};
 use crate::engine::orders::LiveOrderRow;
 use crate::python::buffer::{Buffer, BufferMut, Plain, row_bytes};
 use crate::python::call::catch_panic;
@@ -24,6 +24,8 @@ pub type Rows<'py> = PyResult<Bound<'py, PyByteArray>>;
 unsafe impl Plain for InstrumentRow {}
 // SAFETY: a `repr(C)` struct of numbers without padding.
 unsafe impl Plain for LinkedRow {}
+// SAFETY: a `repr(C)` struct of numbers without padding.
+unsafe impl Plain for RowWithMinimums {}
 // SAFETY: a `repr(C)` struct of numbers without padding.
 unsafe impl Plain for LiveOrderRow {}
 // SAFETY: an array has no padding of its own.
@@ -102,6 +104,14 @@ impl EngineHandle {
 
     fn set_logic_version(&self, py: Python<'_>, version: u32) -> PyResult<bool> {
         self.call(py, |executor| executor.engine.set_logic_version(version))
+    }
+
+    fn cancel_uncovered_orders<'py>(&self, py: Python<'py>) -> Rows<'py> {
+        self.rows(py, |executor| executor.events_of(|engine, events| engine.cancel_uncovered_orders(events)))
+    }
+
+    fn limit_wallets(&self, py: Python<'_>, wallets_max: usize) -> PyResult<()> {
+        self.call(py, |executor| executor.engine.limit_wallets(wallets_max))
     }
 
     fn skip_ids(&self, py: Python<'_>, last: u64) -> PyResult<bool> {

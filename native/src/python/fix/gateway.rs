@@ -1,7 +1,7 @@
 //! The FIX gateway. Order entry and market data each have an event loop thread, and a third serves their requests.
 
 use super::request::Request;
-use crate::engine::instruments::InstrumentRow;
+use crate::engine::instruments::{InstrumentRow, RowWithMinimums};
 use crate::python::buffer::Buffer;
 use crate::python::call::{catch_panic, detached, lock};
 use crate::python::callback::call_python;
@@ -320,6 +320,14 @@ impl Gateway {
         let instruments = terms.iter().map(|row| (row.into(), row.phase.into())).collect();
         self.retire_instruments(terms);
         self.send_to_orders(OrderMessage::Instruments(instruments));
+    }
+
+    fn set_order_minimums(&self, rows: Buffer<RowWithMinimums>) {
+        self.send_to_orders(OrderMessage::Minimums(RowWithMinimums::minimums(&rows)));
+    }
+
+    fn set_market_minimums(&self, rows: Option<Buffer<RowWithMinimums>>) {
+        self.send_to_market(MarketMessage::Minimums(rows.map(|rows| RowWithMinimums::minimums(&rows))));
     }
 
     fn set_books(&self, books: &Books) {

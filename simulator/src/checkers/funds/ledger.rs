@@ -42,9 +42,10 @@ struct Entry {
     deficit: i128,
     /// Debited by busts since then.
     busted: i128,
-    /// During an audit: the recount of the holds, and the engine's total and held amount.
-    recount: i128,
-    actual: (i128, i128),
+    /// During an audit: the recount of the holds if anything needs the wallet, and its total and held amount if it is
+    /// open in the engine.
+    recount: Option<i128>,
+    actual: Option<(i128, i128)>,
 }
 
 /// The expected state of every wallet, in units.
@@ -72,13 +73,21 @@ impl Ledger {
         entry.busted += units.max(0);
     }
 
+    /// Checks that no order holds funds of a wallet that was in deficit at the last audit.
+    pub fn check_covered(&self, order_holds: &[(WalletId, i128)]) -> Result<(), String> {
+        let mut spent = order_holds.iter().filter(|(_, units)| *units > 0).map(|&(wallet, _)| Key::from(wallet));
+        spent.find(|id| self.0[id].deficit > 0).map_or(Ok(()), |id| Err(format!("{id} does not cover its orders")))
+    }
+
     /// Checks the engine's wallets, given every hold. Returns the number of wallets that are newly in deficit.
     pub fn audit(&mut self, engine: &Engine, holds: &[(WalletId, i128)]) -> Result<u64, String> {
-        holds.iter().for_each(|&(wallet, units)| self.0.entry(wallet.into()).or_default().recount += units);
+        for &(wallet, units) in holds {
+            *self.0.entry(wallet.into()).or_default().recount.get_or_insert(0) += units;
+        }
         let mut sums = BTreeMap::<u128, i128>::new();
         for balance in engine.wallets() {
             let id = Key::from(balance.wallet);
-            self.0.entry(id).or_default().actual = (balance.total.units, balance.held.units);
+            self.0.entry(id).or_default().actual = Some((balance.total.units, balance.held.units));
             *sums.entry(id.asset).or_default() += balance.total.units;
         }
         if let Some((asset, sum)) = sums.into_iter().find(|(_, sum)| *sum != 0) {
@@ -86,7 +95,11 @@ impl Ledger {
         }
         let mut new_deficits = 0;
         for (id, entry) in &mut self.0 {
-            let Entry { total: expected, recount, actual: (total, held), .. } = *entry;
+            let Entry { total: expected, recount, actual, .. } = *entry;
+            if recount.is_some() && actual.is_none() {
+                return Err(format!("{id} is closed, but an order or a withdrawal needs it"));
+            }
+            let (recount, (total, held)) = (recount.unwrap_or(0), actual.unwrap_or_default());
             if total != expected {
                 return Err(format!("{id} has {total} units, but its transfers, fills and fees give {expected}"));
             }

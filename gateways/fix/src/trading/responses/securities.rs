@@ -2,11 +2,15 @@
 
 use super::{Responder, Version};
 use crate::trading::client_id::ID_BYTES_MAX;
-use crate::trading::instruments::{EXCHANGE_SYMBOL, Instrument, Instruments, NO_SYMBOL, symbol, symbol_of};
+use crate::trading::instruments::{
+    EXCHANGE_SYMBOL, Instrument, Instruments, MinimumsById, NO_SYMBOL, symbol, symbol_of,
+};
 use crate::trading::order_tags::*;
 use crate::trading::security_status;
 use crate::wire::message::Message;
+use crate::wire::tags::TEXT;
 use crate::wire::write::Body;
+use engine::command::OrderMinimums;
 use gateways::decimal::Decimal;
 
 /// Maximum bytes of instrument entries per message. With the other fields they fit in a command of 16 KiB.
@@ -35,19 +39,24 @@ impl Responder {
     /// Responds to a `SecurityListRequest`, in as many fragments as needed.
     pub fn list(&mut self, message: &Message, next_in: u64, instruments: &Instruments, send: &mut impl FnMut(&[u8])) {
         let requested = symbol_of(message).and_then(|symbol| instruments.find(symbol));
+        let minimums = &instruments.minimums;
         let is_snapshot_request = message.get(SUBSCRIPTION_REQUEST_TYPE).is_none_or(|kind| kind == b"0");
         self.text.clear(); // the buffer is reused for the instrument entries
         match message.get(SECURITY_LIST_REQUEST_TYPE) {
             // Type 0 is Symbol, and type 4 is All Securities.
-            Some(b"0") if is_snapshot_request => self.send_fragments(message, next_in, requested.into_iter(), send),
+            Some(b"0") if is_snapshot_request => {
+                self.send_fragments(message, next_in, requested.into_iter(), minimums, send)
+            }
             Some(b"4") if is_snapshot_request && symbol_of(message).is_some() => {
-                self.send_fragments(message, next_in, requested.into_iter(), send);
+                self.send_fragments(message, next_in, requested.into_iter(), minimums, send);
             }
             Some(b"4") if is_snapshot_request && instruments.all().count() > LIST_MAX => {
                 let reason_text = "too many instruments to list; request one Symbol (55) at a time";
                 send(self.business_reject(message, reason_text, next_in));
             }
-            Some(b"4") if is_snapshot_request => self.send_fragments(message, next_in, instruments.all(), send),
+            Some(b"4") if is_snapshot_request => {
+                self.send_fragments(message, next_in, instruments.all(), minimums, send)
+            }
             _ => {
                 let empty_fragment = Fragment { result: UNSUPPORTED, total: 0, count: 0, end: 0, is_last: true };
                 send(self.fragment(message, next_in, &empty_fragment));
@@ -60,13 +69,14 @@ impl Responder {
         message: &Message,
         next_in: u64,
         listed: impl Iterator<Item = &'a Instrument> + Clone,
+        minimums: &MinimumsById,
         send: &mut impl FnMut(&[u8]),
     ) {
         let total = listed.clone().count();
         let result = if total == 0 { NONE_FOUND } else { VALID };
         let mut fragment = Fragment { result, total, count: 0, end: 0, is_last: false };
         for instrument in listed {
-            self.add_entry(instrument);
+            self.add_entry(instrument, minimums.get(&instrument.id).unwrap_or(&OrderMinimums::NONE));
             if self.text.len() > FRAGMENT_BYTES_MAX {
                 send(self.fragment(message, next_in, &fragment));
                 self.text.drain(..fragment.end);
@@ -78,8 +88,9 @@ impl Responder {
         send(self.fragment(message, next_in, &fragment));
     }
 
-    /// Adds an instrument to the next fragment. FIX 4.4 has no field for its tick size.
-    fn add_entry(&mut self, instrument: &Instrument) {
+    /// Adds an instrument to the next fragment. FIX 4.4 has no field for its tick size, and no version has one for a
+    /// minimum value.
+    fn add_entry(&mut self, instrument: &Instrument, minimums: &OrderMinimums) {
         let mut body = Body::new(&mut self.text);
         body.field(SYMBOL, symbol(instrument));
         body.field(SECURITY_ID, symbol(instrument));
@@ -87,7 +98,22 @@ impl Responder {
         if self.version == Version::Fix50 {
             body.decimal(MIN_PRICE_INCREMENT, Decimal::of(1, instrument.tick_size));
         }
-        body.decimal(ROUND_LOT, Decimal::of(1, instrument.lot_size));
+        // The fields of a group must be in the order of the version's dictionary.
+        let mut sizes = [(ROUND_LOT, Some(1)), (MIN_TRADE_VOL, minimums.quantity.get())];
+        if self.version == Version::Fix50 {
+            sizes.reverse();
+        }
+        for (tag, lots) in sizes {
+            if let Some(lots) = lots {
+                body.decimal(tag, Decimal::of(lots, instrument.lot_size));
+            }
+        }
+        if let Some(value) = minimums.value.get().and_then(|value| value_of(value, instrument)) {
+            self.fields.clear();
+            self.fields.extend(b"minimum order value ");
+            value.append_to(&mut self.fields);
+            body.field(TEXT, &self.fields);
+        }
     }
 
     fn fragment(&mut self, message: &Message, next_in: u64, fragment: &Fragment) -> &[u8] {
@@ -120,4 +146,10 @@ impl Responder {
         security_status::write(id, symbol, phase, false, self.version, &mut Body::new(&mut self.fields));
         self.encode_message(SECURITY_STATUS, next_in)
     }
+}
+
+/// Converts ticks × lots to the instrument's currency. Returns `None` if that takes more than 38 digits.
+fn value_of(count: i64, instrument: &Instrument) -> Option<Decimal> {
+    let (price, lot) = (Decimal::of(count, instrument.tick_size), Decimal::of(1, instrument.lot_size));
+    Some(Decimal { mantissa: price.mantissa.checked_mul(lot.mantissa)?, exponent: price.exponent + lot.exponent })
 }
