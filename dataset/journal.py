@@ -11,7 +11,7 @@ from seriatim.dataset.diff import Diff, diff_event_log, diff_journals, is_event_
 from seriatim.dataset.omission import RangeWithOmission
 from seriatim.dataset.source import JournalRange, ProgressCallback
 from seriatim.dataset.state import JournalState
-from seriatim.dataset.tables import DECIMALS, Table, check_decimals
+from seriatim.dataset.tables import Table, check_decimals, decimals_for
 from seriatim.dataset.times import MomentLike
 from seriatim.errors import ConfigError, InvalidMoment
 
@@ -29,8 +29,9 @@ class Journal:
     state holds the `key`, and is read again from its directory.
     """
 
-    def __init__(self, source: JournalRange, decimals: int = DECIMALS) -> None:
-        check_decimals(decimals)
+    def __init__(self, source: JournalRange, decimals: int | None = None) -> None:
+        if decimals is not None:
+            check_decimals(decimals)
         self._decimals = decimals
         self.source = source
         """The range of blocks from which tables and states are computed."""
@@ -43,6 +44,11 @@ class Journal:
 
     def __exit__(self, *_: object) -> None:
         return None
+
+    def _priced_table(self, name: str) -> Table:
+        if self._decimals is None:
+            self._decimals = decimals_for(self.source)
+        return Table(self.source, name, decimals=self._decimals)
 
     @property
     def first_seq(self) -> int:
@@ -57,47 +63,47 @@ class Journal:
     @property
     def commands(self) -> Table:
         """The table of all commands, including the node's own."""
-        return Table(self.source, "commands", decimals=self._decimals)
+        return self._priced_table("commands")
 
     @property
     def order_events(self) -> Table:
         """The table of every event of every order, including rejects."""
-        return Table(self.source, "order_events", decimals=self._decimals)
+        return self._priced_table("order_events")
 
     @property
     def trades(self) -> Table:
         """The table of trades and busts."""
-        return Table(self.source, "trades", decimals=self._decimals)
+        return self._priced_table("trades")
 
     @property
     def quotes(self) -> Table:
         """The table of changes to the best bid and ask."""
-        return Table(self.source, "quotes", decimals=self._decimals)
+        return self._priced_table("quotes")
 
     @property
     def sessions(self) -> Table:
         """The table of sessions, with their users."""
-        return Table(self.source, "sessions", decimals=self._decimals)
+        return Table(self.source, "sessions")
 
     @property
     def instruments(self) -> Table:
         """The table of the instruments as of the last command."""
-        return Table(self.source, "instruments", decimals=self._decimals)
+        return self._priced_table("instruments")
 
     @property
     def messages(self) -> Table:
         """The table of published messages and replies."""
-        return Table(self.source, "messages", decimals=self._decimals)
+        return Table(self.source, "messages")
 
     @property
     def postings(self) -> Table:
         """The double-entry table of all changes to wallets. It begins with the balances before the first command."""
-        return Table(self.source, "postings", decimals=self._decimals)
+        return Table(self.source, "postings")
 
     @property
     def transfers(self) -> Table:
         """The table of deposits, withdrawals and transfers, including refused ones."""
-        return Table(self.source, "transfers", decimals=self._decimals)
+        return Table(self.source, "transfers")
 
     def between(self, since: MomentLike | None = None, until: MomentLike | None = None) -> "Journal":
         """The commands from `since` to `until`, both inclusive."""
@@ -165,15 +171,15 @@ def open_journal(
     key: bytes = b"",
     key_file: Path | str | None = None,
     zone: tzinfo | str | None = None,
-    decimals: int = DECIMALS,
+    decimals: int | None = None,
     on_progress: ProgressCallback | None = None,
 ) -> Journal:
     """Open the journal in directory `path`, which may be live, truncated, a backup or an archive.
 
     `since` and `until` are inclusive. Each is a seq, a datetime, or text such as "10:15" or "2012-06-21 10:15 New
     York"; a time without a zone is in `zone`, by default UTC. `key` or `key_file` is the operator's key, needed only
-    after `seriatim journal skip`. `decimals` is the number of decimal places of the tables' prices and quantities.
-    Reads call `on_progress(seq, last_seq)`.
+    after `seriatim journal skip`. `decimals` is the number of decimal places of the tables' prices and quantities:
+    by default 9, or those of a finer tick or lot size. Reads call `on_progress(seq, last_seq)`.
 
     Raises `JournalError` if the journal is missing or incomplete, InvalidMoment, and PositionGone.
     """

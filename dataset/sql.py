@@ -12,7 +12,7 @@ import duckdb
 import pyarrow as pa
 
 from seriatim.dataset.source import JournalRange
-from seriatim.dataset.tables import DECIMALS, TABLE_NAMES, Table
+from seriatim.dataset.tables import TABLE_NAMES, Table, decimals_for
 from seriatim.errors import QueryFailed
 
 T = TypeVar("T")
@@ -30,11 +30,12 @@ NO_USER = """CREATE TEMP MACRO "user"() AS error('the table has no column user; 
 
 
 @contextmanager
-def run_query(source: JournalRange, query: str, decimals: int = DECIMALS) -> Iterator[pa.RecordBatchReader | None]:
+def run_query(source: JournalRange, query: str, decimals: int | None = None) -> Iterator[pa.RecordBatchReader | None]:
     """Yield the rows of the query's last statement as a stream; None if it has no result, like `COPY`.
 
     Raises QueryFailed, or the error of a table's scan. Reading the stream may raise them too.
     """
+    decimals = decimals_for(source) if decimals is None else decimals
     with ExitStack() as stack:
         spill = stack.enter_context(tempfile.TemporaryDirectory(prefix="seriatim-sql-"))
         connection = stack.enter_context(duckdb.connect(config={**SETTINGS, "temp_directory": spill}))

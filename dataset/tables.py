@@ -9,6 +9,8 @@ from typing import TYPE_CHECKING, Self
 from seriatim._core import tables as native
 from seriatim._core.ledger import Ledger
 from seriatim.dataset.source import JournalRange
+from seriatim.engine import instrument_of
+from seriatim.engine.amounts import decimals_of
 from seriatim.errors import ConfigError, PositionGone, SeriatimError
 from seriatim.journal.format.run import Run
 from seriatim.recorder.ledger import LedgerReplica
@@ -53,7 +55,7 @@ class Table:
         check_decimals(decimals)
         self.name = name
         self.schema: pa.Schema = _arrow().schema_of(native.columns(name), decimals)
-        """The columns, which do not depend on the journal."""
+        """The columns. Only their decimal places can depend on the journal."""
         self.error: BaseException | None = None
         """The error of the last scan that failed. Other libraries keep only its message."""
         self._source, self._decimals = source, decimals
@@ -161,6 +163,18 @@ def _without_tracebacks(batches: Iterator["pa.RecordBatch"]) -> Iterator["pa.Rec
         yield from batches
     except (SeriatimError, KeyboardInterrupt) as error:
         raise error.with_traceback(None) from None
+
+
+def decimals_for(source: JournalRange) -> int:
+    """The places of the finest tick or lot size up to the end of the range, and at least `DECIMALS`."""
+    silent = source.between()
+    silent.on_progress = None
+    try:
+        with silent.replica_at(source.last_seq) as replica:
+            instruments = list(map(instrument_of, replica.listings()))
+    except SeriatimError:  # a scan reports it, after the rows that it can read
+        return DECIMALS
+    return max([DECIMALS, *(decimals_of(size) for each in instruments for size in (each.tick_size, each.lot_size))])
 
 
 def check_decimals(decimals: int) -> None:

@@ -3,6 +3,7 @@
 `Engine` is the native implementation. `reference.ReferenceEngine` is its test oracle in plain Python.
 """
 
+from seriatim.engine.accounts import NameAccount
 from seriatim.engine.bodies import command_body, template_of
 from seriatim.engine.calendar_commands import AssignCalendar, DraftCalendarOffset, DraftCalendarPhase, SetCalendar
 from seriatim.engine.calendars import Calendar
@@ -169,6 +170,7 @@ __all__ = [
     "MassCancelResponse",
     "MassCancelled",
     "MissedReason",
+    "NameAccount",
     "NewOrder",
     "OptionalSide",
     "OrdType",

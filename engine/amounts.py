@@ -14,6 +14,11 @@ RATE_DECIMALS = 6
 DecimalLike = Decimal | str | int
 
 
+def decimals_of(number: Decimal) -> int:
+    """The decimals that are needed to write a number."""
+    return max(0, -int(EXACT.normalize(number).as_tuple().exponent))
+
+
 def exact_decimal(field: str, value: DecimalLike) -> Decimal:
     """Convert to a finite `Decimal`. Raises `FieldOutOfRangeError`, also for a float."""
     if isinstance(value, bool) or not isinstance(value, Decimal | str | Integral):

@@ -7,6 +7,7 @@ from typing import Any
 import numpy as np
 
 from seriatim import schemas as sbe
+from seriatim.engine.accounts import NameAccount, hashed_number, parse_account
 from seriatim.engine.amounts import amount_parts, to_millionths
 from seriatim.engine.calendar_commands import AssignCalendar, SetCalendar
 from seriatim.engine.commands import (
@@ -70,7 +71,10 @@ _WIRE_NAMES_BY_MESSAGE: dict[type[sbe.Message], dict[str, str]] = {
 _FLAGS = {"post_only", "on", "engaged", "restarts"}
 assert sbe.ExecInst.POST_ONLY == 1, "the only instruction, so a bool can represent the set"
 
-_FundsCommand = Asset | FundedInstrument | SetFees | TransferCommand | CustomerCommand
+_EXTENSION_VERSION = (8).to_bytes(2, "little")
+"""The schema version in an extension's header. It is fixed, because the checksum of a keyed command covers it."""
+
+_FundsCommand = Asset | NameAccount | FundedInstrument | SetFees | TransferCommand | CustomerCommand
 
 
 def message_of(command: Command) -> type[sbe.Message]:
@@ -104,7 +108,7 @@ def command_body(command: Command) -> bytes:
         values = _funds_fields(command) if isinstance(command, _FundsCommand) else _instrument_fields(command)
         for name, value in values.items():
             frame[name] = value
-        return frame.tobytes()
+        return frame.tobytes() + _name_extensions(command)
     if isinstance(command, SetUserStatus):
         frame["user"] = owner_name("user", command.user)
     if isinstance(command, SetCalendar | AssignCalendar):
@@ -123,6 +127,18 @@ def command_body(command: Command) -> bytes:
             if value is not None or not has_null:
                 frame[wire_name] = flag(name, value) if name in _FLAGS else checked_int(name, value, limits)
     return frame.tobytes()
+
+
+def _name_extensions(command: Command) -> bytes:
+    """Encode the extension of each account that a transfer gives by name."""
+    extensions = b""
+    for field, message in (("account", sbe.AccountName), ("to_account", sbe.ToAccountName)):
+        if isinstance(text := getattr(command, field, 0), str) and isinstance(
+            name := parse_account(field, text), bytes
+        ):
+            encoded = message(name_digest=name).encode()
+            extensions += encoded[:6] + _EXTENSION_VERSION + encoded[8:]
+    return extensions
 
 
 @lru_cache(maxsize=64)
@@ -155,6 +171,10 @@ def _funds_fields(command: _FundsCommand) -> dict[str, Any]:
             encoded = _instrument_fields(values.pop("terms"))
         case RevokeKey(key_hash=None):
             del values["key_hash"]
+        case NameAccount():
+            if not isinstance(digest := parse_account("name", values.pop("name")), bytes):
+                raise FieldOutOfRangeError("name", command.name, "a name, and not an account's number")
+            encoded = {"name_digest": np.frombuffer(digest, np.uint8)}
         case SetFees():
             values = {name: value for name, value in values.items() if value is not None}
             encoded = {"has_owner": command.owner is not None}
@@ -162,6 +182,8 @@ def _funds_fields(command: _FundsCommand) -> dict[str, Any]:
 
 
 def _funds_field(name: str, value: Any) -> Any:  # noqa: PLR0911  one arm for each type of field
+    if name in ("account", "to_account") and isinstance(value, str):
+        value = hashed_number(parse_account(name, value))
     match name:
         case "name" | "asset" | "base" | "quote" | "source":
             return name_bytes(name, value, 16)

@@ -16,6 +16,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from seriatim._common.pickles import loads_older_pickles
+from seriatim.engine.accounts import NameAccount
 from seriatim.engine.amounts import DecimalLike, exact_decimal
 from seriatim.engine.calendar_commands import CalendarCommand
 from seriatim.engine.customers import CustomerCommand
@@ -481,6 +482,7 @@ Command = (
     | ReportExecution
     | SetLimits
     | SetPosition
+    | NameAccount
     | SetKillSwitch
     | SetUserStatus
     | CustomerCommand

@@ -54,7 +54,8 @@ class SetFees:
 @dataclass(frozen=True, slots=True, init=False)
 class Deposit:
     """Credits a wallet with `amount`, in whole assets. `owner` is a customer or user, "key:NAME", "fix:COMPID",
-    "venue:operator", "venue:fees", or the `owner` of a `Balance`.
+    "venue:operator", "venue:fees", or the `owner` of a `Balance`. `account` is a number, or a name as in FIX's
+    `Account` (1).
 
     `source` names the system that sends transfers, and `number` counts its transfers of all kinds from 1. A retry is
     never executed: it gets the original reject, or an `Administered` whose `id` is 1.
@@ -65,9 +66,11 @@ class Deposit:
     owner: str
     asset: str
     amount: Decimal
-    account: int = 0
+    account: int | str = 0
 
-    def __init__(self, source: str, number: int, owner: str, asset: str, amount: DecimalLike, account: int = 0) -> None:  # noqa: PLR0917
+    def __init__(  # noqa: PLR0917
+        self, source: str, number: int, owner: str, asset: str, amount: DecimalLike, account: int | str = 0
+    ) -> None:
         set_fields(self, source, number, owner, asset, exact_decimal("amount", amount), account)
 
 
@@ -80,9 +83,11 @@ class Withdraw:
     owner: str
     asset: str
     amount: Decimal
-    account: int = 0
+    account: int | str = 0
 
-    def __init__(self, source: str, number: int, owner: str, asset: str, amount: DecimalLike, account: int = 0) -> None:  # noqa: PLR0917
+    def __init__(  # noqa: PLR0917
+        self, source: str, number: int, owner: str, asset: str, amount: DecimalLike, account: int | str = 0
+    ) -> None:
         set_fields(self, source, number, owner, asset, exact_decimal("amount", amount), account)
 
 
@@ -108,8 +113,8 @@ class Transfer:
     to_owner: str
     asset: str
     amount: Decimal
-    account: int = 0
-    to_account: int = 0
+    account: int | str = 0
+    to_account: int | str = 0
 
     def __init__(  # noqa: PLR0917
         self,
@@ -119,8 +124,8 @@ class Transfer:
         to_owner: str,
         asset: str,
         amount: DecimalLike,
-        account: int = 0,
-        to_account: int = 0,
+        account: int | str = 0,
+        to_account: int | str = 0,
     ) -> None:
         set_fields(self, source, number, owner, to_owner, asset, exact_decimal("amount", amount), account, to_account)
 

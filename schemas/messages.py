@@ -32,6 +32,7 @@ __all__ = [
     "TEMPLATES",
     "Accepted",
     "AcceptedExtended",
+    "AccountName",
     "Administered",
     "AmendInstrument",
     "Amount",
@@ -94,6 +95,7 @@ __all__ = [
     "InstrumentsOptions",
     "InstrumentsRequest",
     "IssueKey",
+    "KnownBusts",
     "Leadership",
     "LevelChanged",
     "Liquidity",
@@ -116,6 +118,7 @@ __all__ = [
     "MemberStatus",
     "MessageHeader",
     "MissedReason",
+    "NameAccount",
     "NamedSessions",
     "NamedSessionsRequest",
     "NewOrder",
@@ -187,6 +190,7 @@ __all__ = [
     "Statistics",
     "Tick",
     "TimeInForce",
+    "ToAccountName",
     "TradeBroken",
     "TradeBusted",
     "TradeKind",
@@ -491,6 +495,7 @@ class RejectReason(IntEnum):
     QUANTITY_BELOW_MINIMUM = 90  # the quantity or the display quantity is below the instrument's minimum order quantity
     # price times the quantity or the display quantity is below the instrument's minimum order value
     VALUE_BELOW_MINIMUM = 91
+    TOO_MANY_ACCOUNTS = 95  # no account number is available for a new name of this owner; use an existing account
 
 
 class Liquidity(IntEnum):
@@ -3481,6 +3486,52 @@ class InstrumentsOptions(Message, schema=SCHEMA, template_id=181, block_length=1
         self._build(minimums)
 
 
+class AccountName(Message, schema=SCHEMA, template_id=185, block_length=32):
+    """Extension of an order command or a transfer: its account is the one with this name."""
+
+    __slots__ = ()
+
+    name_digest = Field(Bytes(32), at=0, id=10640)  # of the name
+
+    def __init__(self, *, name_digest: bytes) -> None:
+        self._build(name_digest)
+
+
+class ToAccountName(Message, schema=SCHEMA, template_id=186, block_length=32):
+    """Extension of a Transfer: its toAccount is the one with this name."""
+
+    __slots__ = ()
+
+    name_digest = Field(Bytes(32), at=0, id=10640)  # of the name
+
+    def __init__(self, *, name_digest: bytes) -> None:
+        self._build(name_digest)
+
+
+class KnownBusts(Message, schema=SCHEMA, template_id=187, block_length=8):
+    """Extension of an extended replace: the venue adds to its quantity the busts that the sender did not know of."""
+
+    __slots__ = ()
+
+    busted_qty = Field(INT64, at=0, id=10641)  # the order's busted lots that orderQty includes
+
+    def __init__(self, *, busted_qty: int) -> None:
+        self._build(busted_qty)
+
+
+class NameAccount(Message, schema=SCHEMA, template_id=188, block_length=48):
+    """Gives an owner's account name its permanent number, unless it has one. The response has the number."""
+
+    __slots__ = ()
+
+    # Name in the venue's user list; empty for the holder of the venue key.
+    owner = Field(Text(16, "ascii"), at=0, id=10478)
+    name_digest = Field(Bytes(32), at=16, id=10640)  # of the name
+
+    def __init__(self, *, owner: str, name_digest: bytes) -> None:
+        self._build(owner, name_digest)
+
+
 class StatementRequest(Message, schema=SCHEMA, template_id=190, block_length=152):
     """Requests an owner's postings, newest first. The response comes in FundsChunk messages."""
 
@@ -3641,6 +3692,10 @@ TEMPLATES: Mapping[int, type[Message]] = {
     OwnersRequest.TEMPLATE_ID: OwnersRequest,
     SetInstrumentRulesExtended.TEMPLATE_ID: SetInstrumentRulesExtended,
     InstrumentsOptions.TEMPLATE_ID: InstrumentsOptions,
+    AccountName.TEMPLATE_ID: AccountName,
+    ToAccountName.TEMPLATE_ID: ToAccountName,
+    KnownBusts.TEMPLATE_ID: KnownBusts,
+    NameAccount.TEMPLATE_ID: NameAccount,
     StatementRequest.TEMPLATE_ID: StatementRequest,
 }
 

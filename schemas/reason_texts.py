@@ -88,4 +88,5 @@ REJECT_TEXTS = {
     RejectReason.TOO_MANY_CUSTOMERS: "the customer has 256 keys, or the venue has reached its limit of customers, keys or clients",
     RejectReason.QUANTITY_BELOW_MINIMUM: "the quantity or the display quantity is below the instrument's minimum order quantity",
     RejectReason.VALUE_BELOW_MINIMUM: "price times the quantity or the display quantity is below the instrument's minimum order value",
+    RejectReason.TOO_MANY_ACCOUNTS: "no account number is available for a new name of this owner; use an existing account",
 }

@@ -115,6 +115,19 @@
         <field name="key" id="10105" type="CommandKey" description="a later command with this key gets this one's response and is not executed; zeros for none"/>
         <field name="keyLife" id="10106" type="DurationNs" description="lifetime of the key"/>
     </sbe:message>
+    <sbe:message name="AccountName" id="185" sinceVersion="8" description="Extension of an order command or a transfer: its account is the one with this name.">
+        <field name="nameDigest" id="10640" type="Sha256" description="of the name"/>
+    </sbe:message>
+    <sbe:message name="ToAccountName" id="186" sinceVersion="8" description="Extension of a Transfer: its toAccount is the one with this name.">
+        <field name="nameDigest" id="10640" type="Sha256" description="of the name"/>
+    </sbe:message>
+    <sbe:message name="KnownBusts" id="187" sinceVersion="8" description="Extension of an extended replace: the venue adds to its quantity the busts that the sender did not know of.">
+        <field name="bustedQty" id="10641" type="QuantityLots" description="the order's busted lots that orderQty includes"/>
+    </sbe:message>
+    <sbe:message name="NameAccount" id="188" sinceVersion="8" description="Gives an owner's account name its permanent number, unless it has one. The response has the number.">
+        <field name="owner" id="10478" type="UserName"/>
+        <field name="nameDigest" id="10640" type="Sha256" description="of the name"/>
+    </sbe:message>
     <sbe:message name="SetNumbers" id="19" description="Sets the sequence numbers that the venue stores for a gateway. The response is itself a numbered event.">
         <field name="nextIn" id="10104" type="OptionalNumber" description="as in Origin"/>
         <field name="restarts" id="10107" type="Boolean" description="the response is the first event of a new outbound sequence"/>

@@ -262,6 +262,7 @@
         <validValue name="TooManyCustomers" description="the customer has 256 keys, or the venue has reached its limit of customers, keys or clients">87</validValue>
         <validValue name="QuantityBelowMinimum" description="the quantity or the display quantity is below the instrument's minimum order quantity">90</validValue>
         <validValue name="ValueBelowMinimum" description="price times the quantity or the display quantity is below the instrument's minimum order value">91</validValue>
+        <validValue name="TooManyAccounts" description="no account number is available for a new name of this owner; use an existing account">95</validValue>
     </enum>
     <type name="OptionalRejectReason" primitiveType="uint8" presence="optional" description="A RejectReason; null unless rejected."/>
     <enum name="CancelReason" encodingType="uint8" description="Reason for which all or part of an order was cancelled.">

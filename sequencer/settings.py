@@ -12,6 +12,8 @@ from seriatim.engine.funds import Funds, funds_of
 from seriatim.engine.open_orders import LiveOrders, live_orders
 from seriatim.engine.sections import Sections
 from seriatim.engine.settings import Settings, settings_of
+from seriatim.engine.state.snapshot import MAGIC as ENGINE_MAGIC
+from seriatim.engine.state.snapshot import account_names
 from seriatim.engine.state.snapshot.packing import SectionReader, size_of
 from seriatim.schemas import Roles
 from seriatim.sequencer.recovery.snapshot_file import MAGIC
@@ -64,6 +66,8 @@ class VenueSettings:
     live_orders: tuple[LiveOrders, ...] = ()
     """The live orders in the books, by owner."""
     funds: Funds = Funds()  # noqa: RUF009 - it is frozen
+    account_names: tuple[tuple[str, bytes, int], ...] = ()
+    """The owner, the SHA-256 of the name, and the number of each named account."""
 
 
 def venue_settings(replica: Replica) -> VenueSettings:
@@ -72,7 +76,21 @@ def venue_settings(replica: Replica) -> VenueSettings:
     sections = Sections(memoryview(replica.save(bytes(CLUSTER_ID_BYTES))), MAGIC)
     sessions = session_settings(sections, state.logic_version)
     engine = sections.payload(b"ENGN")
-    return VenueSettings(state.seq, state.time_ns, sessions, settings_of(engine), live_orders(engine), funds_of(engine))
+    return VenueSettings(
+        state.seq,
+        state.time_ns,
+        sessions,
+        settings_of(engine),
+        live_orders(engine),
+        funds_of(engine),
+        _account_names(engine),
+    )
+
+
+def _account_names(engine: memoryview) -> tuple[tuple[str, bytes, int], ...]:
+    sections = Sections(engine, ENGINE_MAGIC)
+    names = account_names.read(sections.open(b"ACCT")) if b"ACCT" in sections else {}
+    return tuple((*key, number) for key, number in names.items())
 
 
 def session_settings(snapshot: Sections, logic_version: int) -> tuple[SessionSettings, ...]:

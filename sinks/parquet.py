@@ -2,13 +2,15 @@
 
     trades/day=2026-12-24/instrument=OAK/1-0000000007.parquet   the rows of instrument 1 from commit 7
     instruments/0000000001.parquet                              the instruments that commit 1 defined
+    overflow/trades/day=…                                       rows with a value beyond the decimal columns, as text
 
 Readers open a file several times and cache its footer, so a file never changes and its name is never reused. Each batch
-therefore adds files, and the pause between batches grows to limit their number.
+therefore adds files, and the pause between batches grows to limit their number. The exception is a value that needs
+more decimals: all files are then replaced, under their names, so that a loader does not import their rows again.
 """
 
 from collections.abc import Iterable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from decimal import Decimal
 from itertools import chain
 from pathlib import Path
@@ -16,24 +18,28 @@ from typing import Any
 
 import numpy as np
 import pyarrow as pa
-import pyarrow.compute as pc
 
 from seriatim._common.closeable import Closeable
-from seriatim.dataset.arrow import AMOUNT, DIGITS
-from seriatim.dataset.tables import DECIMALS
+from seriatim._common.log import Log
+from seriatim.dataset.arrow import AMOUNT
+from seriatim.dataset.tables import DECIMALS, DECIMALS_MAX
 from seriatim.engine import Instrument, instrument_of
+from seriatim.engine.amounts import decimals_of
 from seriatim.engine.terms import retirements
 from seriatim.errors import ConfigError
 from seriatim.recorder.event_log import Events
 from seriatim.sinks import history
 from seriatim.sinks import parquet_files as files
+from seriatim.sinks.parquet_decimals import decimal_column, needed_decimals, overflow_of, rescaled, size_of
 from seriatim.sinks.parquet_directory import ParquetDirectory
 from seriatim.sinks.parquet_names import names_of
 from seriatim.sinks.store import START, Baseline, Checkpoint, StoreUnavailable
 
+log = Log("seriatim.sink")
+
 INSTRUMENTS, FORMAT_1_INSTRUMENTS = "instruments", "instruments.parquet"
-COUNT_DIGITS = 19
-"""Digits of a 64-bit number of ticks or lots."""
+OVERFLOW = "overflow"
+PARTITIONED = *history.TABLES, *(f"{OVERFLOW}/{name}" for name in history.TABLES)
 FIRST_PAUSE_S = 1.0
 PAUSE_GROWTH = 1.25
 INTERVAL_S = 600
@@ -45,6 +51,7 @@ File = tuple[str, pa.Table]
 
 class ParquetStore(Closeable):
     """A directory of Parquet files with a single writer. `decimals` is the scale of all prices and quantities in it.
+    With None, it grows when a value needs more.
 
     `interval_s` limits the pause between batches. The files of a day are merged once the directory has a day that is
     `merge_after_days` later; None never merges.
@@ -64,6 +71,8 @@ class ParquetStore(Closeable):
         self._folder, self.location = folder, str(folder.resolve())
         self._interval_s, self._merge_after_days = interval_s or INTERVAL_S, merge_after_days
         self.pause_s = 0.0
+        self._decimals_max = DECIMALS_MAX if decimals is None else decimals
+        self._overflowed: set[int] = set()
         scale = DECIMALS if decimals is None else decimals
         with _translated_errors(folder):
             initial = {
@@ -93,7 +102,7 @@ class ParquetStore(Closeable):
         self._instruments = _read_instruments(self._folder.glob(f"{INSTRUMENTS}/*.parquet"))
         self._first_ids: dict[str, int] | None = manifest.get("first_ids")
         """For each successor, the id under which its instrument was first listed. An older directory has none."""
-        self._unmerged = {day for name in history.TABLES for day in files.days_of(self._folder / name)}
+        self._unmerged = {day for name in PARTITIONED for day in files.days_of(self._folder / name)}
         self._merge()
 
     @property
@@ -110,11 +119,17 @@ class ParquetStore(Closeable):
     def write(self, events: Events, checkpoint: Checkpoint) -> None:
         """Append a batch and advance the checkpoint, atomically.
 
-        Raises StoreUnavailable, and ConfigError if a price or quantity does not fit the decimal columns.
+        Raises StoreUnavailable, and ConfigError if a file is damaged.
         """
         with _translated_errors(self._folder):
             links = self._link(self._first_ids or {}, retirements(events.listings))
-            self._directory.commit(checkpoint._asdict() | links, self._new_files(events))
+            listed = map(instrument_of, events.listings)
+            defined = {listing.id: listing for listing in listed if listing.id not in self._instruments}
+            self._instruments |= defined
+            tables = {name: columns_of(events.rows) for name, columns_of in history.TABLES.items()}
+            self._widen(tables.values(), np.unique(events.rows["instrument"]).tolist())
+            new = chain(self._instruments_file(defined.values()), self._new_files(tables, events))
+            self._directory.commit(checkpoint._asdict() | links, new)
             if self._directory.manifest["moves"] and len(events) < self.events_max:
                 self.pause_s = min(max(FIRST_PAUSE_S, self.pause_s * PAUSE_GROWTH), self._interval_s)
             self._merge()
@@ -129,15 +144,22 @@ class ParquetStore(Closeable):
                 linked[str(successor)] = linked.get(str(instrument), instrument)
         return {"first_ids": linked}
 
-    def _new_files(self, events: Events) -> Iterator[File]:
-        defined = {
-            listing.id: listing
-            for listing in map(instrument_of, events.listings)
-            if listing.id not in self._instruments
-        }
-        self._instruments |= defined
-        yield from self._instruments_file(defined.values())
-        tables = {name: columns_of(events.rows) for name, columns_of in history.TABLES.items()}
+    def _widen(self, tables: Iterable[history.Columns], ids: Iterable[int]) -> None:
+        """Rewrite all files with more decimals, if the rows of these instruments need them."""
+        decimals = self._directory.manifest["decimals"]
+        instruments = (self._instruments[each] for each in ids if each in self._instruments)
+        fine = [each for each in instruments if max(map(decimals_of, (each.tick_size, each.lot_size))) > decimals]
+        needs = {needed_decimals(columns, instrument, decimals) for columns in tables for instrument in fine}
+        for needed in sorted((each for each in needs if decimals < each <= self._decimals_max), reverse=True):
+            paths = [path for name in history.TABLES for path in files.all_files(self._folder / name)]
+            log.info("rewriting the directory with more decimals", decimals=needed, files=len(paths))
+            copies = ((str(path.relative_to(self._folder)), rescaled(files.read_file(path), needed)) for path in paths)
+            with suppress(OverflowError):
+                self._directory.commit({"decimals": needed}, copies)
+                return
+            self._decimals_max = needed - 1
+
+    def _new_files(self, tables: dict[str, history.Columns], events: Events) -> Iterator[File]:
         busted_days = self._days_of_busted_trades(tables["trades"])
         # An older directory lacks these columns, and all its files must have the same columns.
         names = names_of(tables, events.attribution) if self._directory.manifest.get("has_names") else {}
@@ -151,7 +173,17 @@ class ParquetStore(Closeable):
                 folder = files.partition_path(name, day, instrument.symbol)
                 self._unmerged.add(day)
                 table = self._table(part, instrument, names[name].take(rows) if names else None)
-                yield f"{folder}/{instrument.id}-{self._directory.next_number}.parquet", table
+                yield (path := f"{folder}/{instrument.id}-{self._directory.next_number}.parquet"), table
+                if (overflow := overflow_of(table, part, instrument)) is not None:
+                    self._warn_of_overflow(instrument)
+                    yield f"{OVERFLOW}/{path}", overflow
+
+    def _warn_of_overflow(self, instrument: Instrument) -> None:
+        if instrument.id not in self._overflowed:
+            self._overflowed.add(instrument.id)
+            log.warning(
+                "values that do not fit their column are null; read them in overflow/", symbol=instrument.symbol
+            )
 
     def _days_of_busted_trades(self, trades: history.Columns) -> dict[int, np.datetime64]:
         """Return the day of each trade that a batch busts, unless the trade is older than the directory's rows."""
@@ -191,8 +223,7 @@ class ParquetStore(Closeable):
             if name in omitted:
                 continue
             if name in history.SCALED:
-                size = instrument.tick_size if name in history.PRICES else instrument.lot_size
-                arrays[name] = self._decimal_column(column, size, instrument.symbol)
+                arrays[name] = decimal_column(column, size_of(name, instrument), self._directory.manifest["decimals"])
             else:
                 arrays[name] = pa.array(column, pa.string() if column.dtype == object else None)
         if names is not None:
@@ -203,27 +234,12 @@ class ParquetStore(Closeable):
             arrays["fee"] = pa.array(columns["fee"], pa.string()).cast(AMOUNT)
         return pa.table(arrays)
 
-    def _decimal_column(self, counts: np.ndarray, size: Decimal, symbol: str) -> pa.Array:
-        decimals = self._directory.manifest["decimals"]
-        factor = pa.scalar(Decimal(f"{size:f}"))
-        # Arrow refuses a product whose type has too many digits, and its cast can overflow without an error.
-        is_narrow = COUNT_DIGITS + factor.type.precision + max(1, decimals - factor.type.scale) <= DIGITS
-        count_type = pa.decimal128(COUNT_DIGITS, 0) if is_narrow else pa.decimal256(COUNT_DIGITS, 0)
-        try:
-            product = pc.call_function("multiply", [pa.array(counts).cast(count_type), factor])
-            return product.cast(pa.decimal128(DIGITS, decimals))
-        except pa.ArrowInvalid as error:
-            raise ConfigError(
-                f"{symbol} trades in increments of {size:f}, but {self._folder} stores only {decimals} decimals in "
-                f"{DIGITS} digits; use a new directory with different --decimals"
-            ) from error
-
     def _merge(self) -> None:
         if self._merge_after_days is None or not self._unmerged:
             return
         last_due = max(self._unmerged) - np.timedelta64(self._merge_after_days, "D")
         for day in sorted(day for day in self._unmerged if day <= last_due):
-            for name in history.TABLES:
+            for name in PARTITIONED:
                 files.merge_day(self._directory, self._folder / name / f"day={day}")
             self._unmerged.remove(day)
 
@@ -234,7 +250,7 @@ class ParquetStore(Closeable):
         """
         seq, instruments = baseline.checkpoint.seq, {instrument.id: instrument for instrument in baseline.instruments}
         with _translated_errors(self._folder):
-            affected_files = [path for name in history.TABLES for path in files.files_from(self._folder / name, seq)]
+            affected_files = [path for name in PARTITIONED for path in files.files_from(self._folder / name, seq)]
             is_changed = instruments != self._instruments
             stale = list(self._folder.glob(f"{INSTRUMENTS}/*.parquet")) if is_changed else []
             new = chain(

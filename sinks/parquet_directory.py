@@ -66,6 +66,7 @@ class ParquetDirectory(Closeable):
         shutil.rmtree(self.folder / REPLACED, ignore_errors=True)
         number, moves = int(self.next_number), list[str]()
         staged = self.folder / STAGED / str(number)
+        shutil.rmtree(staged, ignore_errors=True)  # of an abandoned commit
         staged.mkdir(parents=True)
         for path, table in files:
             with open(staged / str(len(moves)), "wb") as file:

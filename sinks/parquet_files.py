@@ -56,11 +56,17 @@ def days_of_trades(folder: Path, instrument: Instrument, trade_ids: Iterable[int
         files = files_of(folder / partition_path("trades", day, instrument.symbol))
         for path in reversed(files.get(instrument.id, [])):
             rows = read_file(path, ["trade_id", "quantity"])
-            ids = rows["trade_id"].to_numpy()[rows["quantity"].cast(pa.float64()).to_numpy() > 0]
-            found |= dict.fromkeys(np.intersect1d(ids, wanted).tolist(), day)
-            if len(ids) and ids[0] <= wanted.min():
+            ids = rows["trade_id"].to_numpy()
+            found |= dict.fromkeys(np.intersect1d(ids, wanted).tolist(), day)  # a trade is busted only once
+            is_trade = rows["quantity"].cast(pa.float64()).to_numpy() > 0
+            if len(found) == len(wanted) or (ids[is_trade] <= wanted.min()).any():
                 return found
     return found
+
+
+def all_files(table: Path) -> Iterator[Path]:
+    """Yield the files of a table."""
+    return (path for files in _files_by_instrument(table.glob("day=*/instrument=*")) for path in files)
 
 
 def files_from(table: Path, seq: int) -> Iterator[Path]:

@@ -1,7 +1,6 @@
 """`seriatim fix`: a FIX client for the shell."""
 
 import json
-import os
 import re
 import ssl
 import sys
@@ -13,9 +12,9 @@ from typing import Any
 import click
 
 from seriatim.errors import ConfigError, FixRejected, NoAnswer
-from seriatim.gateways.fix.accounts import account_number
 from seriatim.gateways.fix.client import REJECT, RESERVED_TAGS, SESSION_KINDS, FixClient
 from seriatim.gateways.fix.message import Message, format_value
+from seriatim.tools.fix_account import account
 from seriatim.tools.options.param_types import Duration, NonEmptyPath, Number
 from seriatim.tools.options.shared import FILE, option
 
@@ -23,7 +22,6 @@ ORDER_ENTRY_TYPES = ("D", "F", "G", "q")
 """MsgType (35) values of order entry messages, which need ClOrdID (11) and TransactTime (60)."""
 HANDL_INST_TYPES = ("D", "G")
 EXECUTION_REPORT, CANCEL_REJECT, BUSINESS_REJECT, MARKET_DATA_REJECT = "8", "9", "j", "Y"
-ACCOUNT_BYTES_MAX = 64
 FIELD_SEPARATOR = re.compile(r"[|\x01](?=\d+=|$)")
 
 
@@ -264,23 +262,4 @@ def message_json(message: Message) -> str:
     )
 
 
-@command.command("account", short_help="Map Account (1) names to account numbers.")
-@click.argument("names", nargs=-1, required=True)
-@option("--json", "as_json", is_flag=True, help="Print one JSON line per name.")
-def account(*, names: tuple[str, ...], as_json: bool) -> None:
-    """Print the account number of each Account (1) name. Limits, kill switches, tables and sinks use that number.
-
-    The command fails if two of the names have the same number.
-
-    \b
-    Example:
-      seriatim fix account FUND-A FUND-B
-    """
-    names_by_number: dict[int, str] = {}
-    for name in names:
-        if not 0 < len(text := os.fsencode(name)) <= ACCOUNT_BYTES_MAX:
-            raise click.BadParameter(f"an Account (1) must be 1 to {ACCOUNT_BYTES_MAX} bytes.", param_hint="NAMES")
-        number = account_number(text)
-        if (other := names_by_number.setdefault(number, name)) != name:
-            raise ConfigError(f"{other!r} and {name!r} are both account {number}, and would share limits; rename one")
-        click.echo(json.dumps({"name": name, "account": number}) if as_json else number)
+command.add_command(account)

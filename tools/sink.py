@@ -137,7 +137,9 @@ def redis(address: str, keep: int | None, **common: Any) -> None:
     "--to", "folder", required=True, type=NonEmptyPath(file_okay=False), help="Output directory. Created if missing."
 )
 @option(
-    "--decimals", type=Integer(0, 18), help="Decimal places of prices and quantities, for a new directory. [default: 9]"
+    "--decimals",
+    type=Integer(0, 18),
+    help="Fix the decimals of prices and quantities. [default: 9 or more]",
 )
 @option(
     "--interval",

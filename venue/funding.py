@@ -7,7 +7,7 @@ from fractions import Fraction
 from seriatim.client._funds import query_funds
 from seriatim.config import IPC, ClientConfig
 from seriatim.engine import Asset, FundedInstrument, Funds, Instrument
-from seriatim.engine.amounts import EXACT, rate_text
+from seriatim.engine.amounts import EXACT, decimals_of, rate_text
 from seriatim.engine.state.limits import ASSET_DECIMALS_MAX, TICK_LOT_DIGITS_MAX
 from seriatim.errors import ConfigError, FollowRefused, NoAnswer
 from seriatim.metrics.counters import counts
@@ -61,11 +61,6 @@ def asset_named(name: str, assets: tuple[Asset, ...]) -> Asset:
     similar = next((each.name for each in assets if each.name.lower() == name.lower()), None)
     advice = f"did you mean {similar}?" if similar else "define it with `seriatim admin asset define`"
     raise ConfigError(f"the venue has no asset {name}; {advice}")
-
-
-def decimals_of(number: Decimal) -> int:
-    """The decimals that are needed to write a number."""
-    return max(0, -int(EXACT.normalize(number).as_tuple().exponent))
 
 
 def check_sizes(terms: Instrument, base: Asset, quote: Asset) -> None:

@@ -5,13 +5,15 @@ use crate::fix_fields::FixFields;
 use crate::gateway_ids::{decode_text, fix_text};
 use crate::orders::Order;
 use crate::requests::{Action, Request};
+use engine::Engine;
 use engine::command::Side;
 use engine::event::{Event, RejectReason};
 use engine::rows::EventRow;
 use fix::client::annotation::{Annotation, gateway_message};
+use fix::trading::account::Account;
 use fix::trading::client_id::{firm_id, firm_in};
 use fix::trading::instruments::symbol_of;
-use fix::trading::order_fields::{account_of, ord_type_of, side_of, time_in_force_of, unscaled_attributes_of};
+use fix::trading::order_fields::{ord_type_of, side_of, time_in_force_of, unscaled_attributes_of};
 use fix::trading::order_tags::*;
 use fix::trading::rejected_request::RejectedRequest;
 use fix::wire::fields::field;
@@ -34,7 +36,7 @@ pub struct GatewayReject {
 
 impl GatewayReject {
     /// Decodes the request that the FIX gateway has rejected with this command and its event, if any.
-    pub fn decode(command: &CommandFrame, event: &Event) -> Option<(Request, Self)> {
+    pub fn decode(command: &CommandFrame, event: &Event, engine: &Engine) -> Option<(Request, Self)> {
         let (annotation, reject) = gateway_message(&EventRow::from_event(event, 0, 0), command.body)?;
         if matches!(annotation, Some(Annotation::CopyOf(_) | Annotation::DropCopy { .. })) {
             return None;
@@ -48,7 +50,7 @@ impl GatewayReject {
         let mut terms = Order::unknown(command.session, own_id.map_or(0, |id| firm_id(firm, id)));
         terms.side = side_of(&stated).unwrap_or(Side::NullVal);
         if action == Action::New && recorded.is_some() {
-            terms = with_terms(terms, &stated);
+            terms = with_terms(terms, &stated, engine);
         }
         let [id, orig_id] = [id, orig_id].map(|id| ClientId::of_text(id.map(decode_text)));
         let order_id = stated.number(ORDER_ID).filter(|order_id| *order_id != 0);
@@ -88,9 +90,13 @@ fn action_of(fields: &[u8]) -> Option<Action> {
 }
 
 /// Adds the valid terms of a new order, except prices and quantities, which need not be whole ticks and lots.
-fn with_terms(order: Order, stated: &Message) -> Order {
+fn with_terms(order: Order, stated: &Message, engine: &Engine) -> Order {
+    let number = |account: Account| match account.name {
+        Some(name) => engine.account_number(&engine.owner_of(order.session), &name),
+        None => Some(account.number),
+    };
     Order {
-        account: account_of(stated).ok(),
+        account: Account::of(stated).ok().and_then(|account| account.map_or(Some(0), number)),
         ord_type: ord_type_of(stated).unwrap_or_default(),
         time_in_force: time_in_force_of(stated).unwrap_or_default(),
         filled: Some(0).into(),

@@ -53,6 +53,10 @@ impl Request {
             && let Ok(decoded) = engine::decode(command.body, replica.logic_version())
         {
             request.set_terms(&decoded);
+            if action == Action::New && command.has_trailer() {
+                let named = replica.engine().named_account(command.session, command.body);
+                request.terms.account = named.or(request.terms.account);
+            }
         }
         Some(request)
     }

@@ -4,6 +4,7 @@ from seriatim.engine.commands import BustTrade, Instrument, ReportTrade, SetInst
 from seriatim.engine.events import Administered, BustedParty, Filled, InstrumentDefined, Party, TradeBusted
 from seriatim.engine.reference import wallets
 from seriatim.engine.reference.cancelling import cancel
+from seriatim.engine.reference.extensions import count_bust
 from seriatim.engine.reference.risk import update_positions
 from seriatim.engine.state.engine_state import Book, EngineState, Trade
 from seriatim.engine.state.enum_sets import is_member
@@ -85,6 +86,8 @@ def bust(state: EngineState, command: BustTrade) -> None:
     trade = matches[0]
     wallets.reverse(state, trade)
     trade.busted = True
+    if state.logic_version >= 9:
+        count_bust(state, trade)
     own, contra = map(BustedParty, trade.order_ids, trade.cl_ord_ids, trade.sessions)
     if trade.kind == TradeKind.MATCHED:
         update_positions(state, trade, -trade.quantity)

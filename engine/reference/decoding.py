@@ -5,6 +5,7 @@ from collections.abc import Callable
 from decimal import Decimal
 from typing import Any
 
+from seriatim.engine.accounts import NameAccount
 from seriatim.engine.calendar_commands import AssignCalendar, DraftCalendarOffset, DraftCalendarPhase, SetCalendar
 from seriatim.engine.commands import (
     AmendInstrument,
@@ -87,7 +88,7 @@ LAYOUTS_FROM_V8 |= {
     166: "<16sQ16s16s16sIIQqb",
 }
 LAYOUTS_FROM_V9 = LAYOUTS_FROM_V8 | {170: "<16sB", 171: "<16s32sIIB", 172: "<16s32s", 173: "<16s16s16sQB"}
-LAYOUTS_FROM_V9 |= {180: "<Iqqqqqqqq"}
+LAYOUTS_FROM_V9 |= {180: "<Iqqqqqqqq", 188: "<16s32s"}
 
 
 def rules(instrument_id: int, *values: int) -> SetInstrumentRules:
@@ -187,6 +188,7 @@ BUILDERS: dict[int, Callable[..., Command]] = {
     65: BustTrade,
     66: SetLimits,
     67: SetPosition,
+    188: lambda owner, digest: NameAccount(name_of(owner), digest.hex()),
     68: SetKillSwitch,
     69: SetHalt,
     110: cancel_extended,

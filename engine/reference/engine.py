@@ -5,6 +5,7 @@ from decimal import Decimal
 from typing import Self
 
 from seriatim._aliases import with_member_aliases
+from seriatim.engine.accounts import NameAccount
 from seriatim.engine.bodies import command_body, template_of
 from seriatim.engine.calendar_commands import CalendarCommand
 from seriatim.engine.commands import (
@@ -43,6 +44,7 @@ from seriatim.engine.funds_commands import Asset, SetFees, TransferCommand
 from seriatim.engine.outcome import SEED, extend
 from seriatim.engine.queue import QueuePosition
 from seriatim.engine.reference import (
+    account_names,
     administration,
     auction,
     calendars,
@@ -61,6 +63,7 @@ from seriatim.engine.reference import (
 )
 from seriatim.engine.reference.addressing import resolve_order
 from seriatim.engine.reference.decoding import EXTENDED, REPLACE_EXTENDED, decode, layouts
+from seriatim.engine.reference.extensions import Extensions, decode_extensions, extended_order
 from seriatim.engine.reference.nulls import without_nulls
 from seriatim.engine.reference.order_entry import new_order
 from seriatim.engine.reference.order_rules import check_reduction
@@ -101,7 +104,7 @@ class ReferenceEngine:
         has_reported = any(trade.kind for trade in state.trades[-TRADES_RETAINED:])
         if (
             (version < 5 and state.users)
-            or (version < 9 and (state.customers or state.credentials))
+            or (version < 9 and (state.customers or state.credentials or state.account_names))
             or (version < 9 <= state.logic_version and (has_minimums or state.funds.is_used))
             or (version < 8 and (has_reported or state.funds.is_used))
             or (
@@ -190,8 +193,8 @@ class ReferenceEngine:
     def apply(self, session: int, command: Command, time_ns: int | None = None) -> list[Event]:
         # The command is encoded only to raise for a value that does not fit its field.
         checked_int("session", session, U32)
-        if isinstance(command, CustomerCommand | TransferCommand | SetFees | SetUserStatus):
-            return self.execute_bytes(session, command_body(command), time_ns)  # encoding shortens long spellings
+        if isinstance(command, CustomerCommand | TransferCommand | NameAccount | SetFees | SetUserStatus):
+            return self.execute_bytes(session, command_body(command), time_ns)  # an engine sees only digests of names
         _ = command_row(session, command) if fits_row(command) else command_body(command)
         template = template_of(command)
         return self._execute(session, without_nulls(command, template), template, time_ns)
@@ -203,7 +206,7 @@ class ReferenceEngine:
         except Rejection as rejection:
             self.set_time(time_ns)
             return self._reject(0, session, template, rejection.reason)
-        return self._execute(session, command, template, time_ns)
+        return self._execute(session, command, template, time_ns, body)
 
     def set_time(self, time_ns: int | None) -> None:
         if time_ns is not None:
@@ -225,15 +228,20 @@ class ReferenceEngine:
         self._state.events = [event]
         return self._hash_events()
 
-    def _execute(self, session: int, command: Command, template: int, time_ns: int | None) -> list[Event]:
+    def _execute(
+        self, session: int, command: Command, template: int, time_ns: int | None, body: bytes = b""
+    ) -> list[Event]:
         state = self._state
         self.set_time(time_ns)
         known = template in layouts(state.logic_version)
         try:
             check(known, RejectReason.UNKNOWN_COMMAND)
+            extensions = decode_extensions(body) if state.logic_version >= 9 else {}
             if template in user_status.ADMINISTRATION:
                 user_status.check_enabled(state, session)
-            return self._run_frame(lambda: _dispatch(state, session, command, template))
+            with account_names.unless_rejected(state):
+                extended = extended_order(state, session, command, extensions)
+                return self._run_frame(lambda: _dispatch(state, session, extended, template, extensions))
         except Rejection as rejection:
             return self._reject(_referenced_cl_ord_id(command) if known else 0, session, template, rejection.reason)
 
@@ -265,7 +273,7 @@ class ReferenceEngine:
         return self._state.events
 
 
-def _dispatch(state: EngineState, session: int, command: Command, template: int) -> None:  # noqa: C901, PLR0912, PLR0915  one arm for each command
+def _dispatch(state: EngineState, session: int, command: Command, template: int, extensions: Extensions) -> None:  # noqa: C901, PLR0912, PLR0915  one arm for each command
     match command:
         case NewOrder():
             new_order(state, session, command, extended=template == EXTENDED)
@@ -308,6 +316,8 @@ def _dispatch(state: EngineState, session: int, command: Command, template: int)
             risk.set_limits(state, session, command)
         case SetPosition():
             risk.set_position(state, session, command)
+        case NameAccount():
+            account_names.name_account(state, session, command)
         case SetKillSwitch():
             risk.set_kill_switch(state, session, command)
         case SetUserStatus():
@@ -321,7 +331,7 @@ def _dispatch(state: EngineState, session: int, command: Command, template: int)
         case SetFees():
             funding.set_fees(state, session, command)
         case _ if isinstance(command, TransferCommand):
-            transfers.execute(state, session, command, template)
+            transfers.execute(state, session, command, template, extensions)
         case _:
             raise Rejection(RejectReason.UNKNOWN_COMMAND)
 

@@ -1,8 +1,9 @@
 """Ownership of sessions, accounts and self-trade groups, and each user's quota of live orders."""
 
+from seriatim.engine.reference.extensions import count_bust
 from seriatim.engine.reference.risk import stop_grace_on_logon_change
 from seriatim.engine.state.engine_state import Assignment, EngineState
-from seriatim.engine.state.limits import OPERATOR_RESERVE_DIVISOR
+from seriatim.engine.state.limits import OPERATOR_RESERVE_DIVISOR, TRADES_RETAINED
 from seriatim.engine.state.order import Order
 from seriatim.engine.state.rejection import check
 from seriatim.engine.state.validation import OPERATOR
@@ -56,7 +57,18 @@ def begin_epoch(state: EngineState, version: int) -> None:
     if version < 6:
         for risk in state.risks.values():
             risk.grace_until_ns = None
+    _reset_busted_lots(state, version)
     state.logic_version = version
+
+
+def _reset_busted_lots(state: EngineState, version: int) -> None:
+    if version < 9:
+        for order in state.live.values():
+            order.busted = 0
+    elif state.logic_version < 9:
+        for trade in state.trades[-TRADES_RETAINED:]:
+            if trade.busted:
+                count_bust(state, trade)
 
 
 def check_assignments(state: EngineState, order: Order) -> None:

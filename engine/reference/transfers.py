@@ -7,6 +7,8 @@ from seriatim.engine.events import Administered
 from seriatim.engine.funds import EXTERNAL_OWNER, FEES_OWNER
 from seriatim.engine.funds_commands import Deposit, SettleWithdrawal, Transfer, TransferCommand, Withdraw
 from seriatim.engine.reference import owner_names
+from seriatim.engine.reference.account_names import claim
+from seriatim.engine.reference.extensions import ACCOUNT, TO_ACCOUNT, Extensions
 from seriatim.engine.reference.funds_digests import transfer_digest
 from seriatim.engine.reference.wallets import available, holds, open_wallets
 from seriatim.engine.state.engine_state import EngineState
@@ -17,14 +19,14 @@ from seriatim.engine.state.validation import is_trader_name, is_user_name
 from seriatim.schemas import RejectReason
 
 
-def execute(state: EngineState, session: int, command: TransferCommand, template: int) -> None:
+def execute(state: EngineState, session: int, command: TransferCommand, template: int, names: Extensions) -> None:
     """Execute the source's next transfer, or repeat the result of an earlier one."""
     source, digest = _source(state, command), transfer_digest(command, template)
     check(command.number <= source.last_number + 1, RejectReason.TRANSFER_GAP)
     is_repeat = command.number <= source.last_number
     if not is_repeat:
         source.last_number += 1
-        source.results.append((digest, _attempt(state, command)))
+        source.results.append((digest, _attempt(state, command, names)))
         del source.results[:-TRANSFERS_RETAINED]
     age = source.last_number - command.number
     check(age < len(source.results), RejectReason.TRANSFER_TOO_OLD)
@@ -43,9 +45,14 @@ def _source(state: EngineState, command: TransferCommand) -> Source:
     return sources[command.source]
 
 
-def _attempt(state: EngineState, command: TransferCommand) -> RejectReason:
+def _attempt(state: EngineState, command: TransferCommand, names: Extensions) -> RejectReason:
     try:
-        match command := _resolved(state, command):
+        command = _resolved(state, command)
+        if ACCOUNT in names and not isinstance(command, SettleWithdrawal):
+            command = replace(command, account=claim(state, command.owner, names[ACCOUNT]))
+        if TO_ACCOUNT in names and isinstance(command, Transfer):
+            command = replace(command, to_account=claim(state, command.to_owner, names[TO_ACCOUNT]))
+        match command:
             case Deposit():
                 _deposit(state, command)
             case Withdraw():
@@ -105,7 +112,8 @@ def _transfer(state: EngineState, command: Transfer) -> None:
     _move(state, payer, payee, amount)
 
 
-def _wallet(owner: str, account: int, asset: str) -> Wallet:
+def _wallet(owner: str, account: int | str, asset: str) -> Wallet:
+    assert isinstance(account, int), "a decoded command has numbers"
     check(is_trader_name(owner) or (owner, account) == (FEES_OWNER, 0), RejectReason.INVALID_OWNER)
     return Wallet(owner, account, asset)
 

@@ -3,6 +3,7 @@
 
 pub mod auction;
 pub mod books;
+pub mod busted_lots;
 pub mod dry_run;
 pub mod ladder;
 pub mod matching;

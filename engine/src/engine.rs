@@ -1,6 +1,7 @@
 //! The engine's state and its basic accessors.
 
 use crate::book::books::Books;
+use crate::book::busted_lots::BustedLots;
 use crate::book::prefetcher::Prefetcher;
 use crate::collections::NONE;
 use crate::limits::{ASSIGNED_ID_MAX, ORDERS_MAX, TRADES_KEPT};
@@ -9,6 +10,7 @@ use crate::protocol::command::{Instrument, Side, TradingPhase};
 use crate::protocol::event::Event;
 use crate::protocol::event_sink::EventSink;
 use crate::protocol::hash;
+use crate::venue::account_names::AccountNames;
 use crate::venue::busts::Busts;
 use crate::venue::calendars::Calendars;
 use crate::venue::credentials::Credentials;
@@ -41,6 +43,8 @@ pub struct Engine {
     pub(crate) tasks: Tasks,
     pub(crate) trades: Trades,
     pub(crate) busts: Busts,
+    pub(crate) busted_lots: BustedLots,
+    pub(crate) account_names: AccountNames,
     pub(crate) phases: Phases,
     pub(crate) schedule: Schedule,
     pub(crate) calendars: Calendars,
@@ -81,6 +85,8 @@ impl Engine {
             tasks: Tasks::default(),
             trades: Trades::default(),
             busts: Busts::default(),
+            busted_lots: BustedLots::default(),
+            account_names: AccountNames::default(),
             phases: Phases::default(),
             schedule: Schedule::default(),
             calendars: Calendars::default(),

@@ -4,14 +4,15 @@
 use crate::book::prefetcher::LOOKAHEAD;
 use crate::engine::Engine;
 use crate::logic::{
-    CUSTOMERS, FUNDS, GENERATIONS, GRACE_PERIODS, LIFE_CYCLES, LOGIC_VERSION, LOGIC_VERSION_MIN, ORDER_ADDRESSING,
-    ORDER_MINIMUMS, OWNER_CAPACITY, OWNERSHIP, REPORTED_TRADES, USER_STATUS, VENUE_CONTROLS,
+    CUSTOMERS, EXTENSIONS, FUNDS, GENERATIONS, GRACE_PERIODS, LIFE_CYCLES, LOGIC_VERSION, LOGIC_VERSION_MIN,
+    ORDER_ADDRESSING, ORDER_MINIMUMS, OWNER_CAPACITY, OWNERSHIP, REPORTED_TRADES, USER_STATUS, VENUE_CONTROLS,
 };
 use crate::protocol::command::{CancelOrder, Command, PrefetchHint};
 use crate::protocol::decode::{Rejection, decode, decode_cancel};
 use crate::protocol::event::{CancelReason, Event, RejectReason};
 use crate::protocol::limit_order::LimitOrder;
 use crate::protocol::rows::CommandRow;
+use crate::protocol::trailer::{after_origin, starts_with_extension};
 use crate::rules::CommandResult;
 use crate::venue::funds::Capacity;
 use crate::venue::grace_periods::GracePeriods;
@@ -19,7 +20,7 @@ use crate::venue::grace_periods::GracePeriods;
 impl Engine {
     /// Starts an epoch under logic `version`, which clears all account and group assignments. Returns false, with no
     /// change, if the version is unknown or too old for the engine's state: users, tenants, user statuses, skipped ids,
-    /// calendars, retired instruments, reported trades, funds, minimums, customers or credentials.
+    /// calendars, retired instruments, reported trades, funds, minimums, account names, customers or credentials.
     ///
     /// Call [`Engine::cancel_uncovered_orders`] next.
     pub fn set_logic_version(&mut self, version: u32) -> bool {
@@ -27,6 +28,7 @@ impl Engine {
         let supports_statuses = version >= USER_STATUS || self.statuses.is_empty() && !self.users.has_tenants();
         let supports_state = supports_statuses && (version >= GENERATIONS || self.trades.skipped.is_empty());
         let supports_state = supports_state && (version >= crate::logic::CALENDARS || self.calendars.is_empty());
+        let supports_state = supports_state && (version >= EXTENSIONS || self.account_names.is_empty());
         let supports_state = supports_state && (version >= LIFE_CYCLES || self.life_cycles.is_empty());
         let supports_state =
             supports_state && (version >= self.logic_version.min(REPORTED_TRADES) || !self.busts.has_reported());
@@ -38,6 +40,7 @@ impl Engine {
         let is_allowed = is_known && supports_state && (version >= OWNERSHIP || self.users.sessions().is_empty());
         if is_allowed {
             self.reset_ownership(version);
+            self.reset_busted_lots(version);
             if version < GRACE_PERIODS {
                 self.grace_periods = GracePeriods::default();
             }
@@ -52,7 +55,9 @@ impl Engine {
     /// events. Bytes that are not a valid command produce one reject.
     #[inline(never)]
     pub fn execute(&mut self, session: u32, body: &[u8], events: &mut Vec<Event>) {
-        if let Some(order) = LimitOrder::of_body(body) {
+        if starts_with_extension(after_origin(body)) && self.logic_version >= EXTENSIONS {
+            self.execute_with_extensions(session, body, events);
+        } else if let Some(order) = LimitOrder::of_body(body) {
             self.apply_limit_order(session, &order, events);
         } else if let Some(cancel) = decode_cancel(body) {
             self.apply_cancel(session, cancel, events);
@@ -67,6 +72,18 @@ impl Engine {
             Ok(command) => self.apply_any(session, command, events),
             Err(rejection) => self.sink(events).emit(Event::Rejected(rejection.rejected(session))),
         }
+    }
+
+    #[inline(never)]
+    fn execute_with_extensions(&mut self, session: u32, body: &[u8], events: &mut Vec<Event>) {
+        let command = match decode(body, self.logic_version) {
+            Ok(command) => command,
+            Err(rejection) => return self.reject(session, &rejection, events),
+        };
+        if let Err(reason) = self.apply_with_extensions(session, command, body, events) {
+            self.reject(session, &Rejection::of(&command, reason), events);
+        }
+        self.end_frame(events);
     }
 
     /// Rejects `body` as `Skipped`, because an earlier attempt to execute it failed. Only its template id is read.
@@ -156,6 +173,9 @@ impl Engine {
             Command::MassCancel(cancel) => self.mass_cancel(session, cancel, events),
             Command::DefineInstrument(terms) => self.define_instrument(session, terms, events),
             Command::CancelExtended(_) | Command::ReplaceExtended(_) if self.logic_version < ORDER_ADDRESSING => {
+                return self.reject(session, &Rejection::unknown(command.template()), events);
+            }
+            Command::NameAccount(..) if self.logic_version < EXTENSIONS => {
                 return self.reject(session, &Rejection::unknown(command.template()), events);
             }
             Command::SetUserStatus(_) if self.logic_version < USER_STATUS => {
@@ -263,6 +283,7 @@ impl Engine {
             Command::ReportTrade(report) => self.report_trade(session, report, events),
             Command::ReportExecution(reduce) => self.reduce(session, reduce, CancelReason::Executed, events),
             Command::SetLimits(limits) => self.set_limits(session, limits, events),
+            Command::NameAccount(owner, name) => self.name_account(session, *owner, name, events),
             Command::SetPosition(position) => self.set_position(session, position, events),
             Command::SetKillSwitch(switch) => self.set_kill_switch(session, switch, events),
             Command::Customer(command) => self.apply_customer_command(session, command, events),

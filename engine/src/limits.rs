@@ -89,6 +89,13 @@ pub const CUSTOMER_CHANGES_KEPT: usize = 1 << 18;
 /// that a venue can have.
 pub const CLIENTS_MAX: usize = 1 << 20;
 
+/// Account names in the venue beyond which an owner gets only [`ACCOUNT_NAMES_GUARANTEED`]. An owner must have fewer
+/// names than remain free. Each takes about 100 bytes, and none is ever deleted.
+pub const ACCOUNT_NAMES_MAX: usize = 1 << 20;
+
+/// Account names that an owner can have however many the others have.
+pub const ACCOUNT_NAMES_GUARANTEED: usize = 256;
+
 /// Shortest window of a message rate limit.
 pub const RATE_INTERVAL_MIN_NS: i64 = 1_000_000;
 

@@ -112,6 +112,13 @@ pub const COVERED_ORDERS: u32 = 9;
 /// An instrument can have a minimum order quantity and value.
 pub const ORDER_MINIMUMS: u32 = 9;
 
+/// An account can be given by name, and each name of an owner has a permanent number of its own. A replace can state
+/// the busts that its sender knows of. Both use [`crate::extensions`], which earlier versions ignore.
+pub const EXTENSIONS: u32 = 9;
+
+/// A FIX logon can select reports that name a fee's currency. Earlier gateways and recorders cannot regenerate those.
+pub const FEE_CURRENCY: u32 = 9;
+
 /// The log has customers with their keys, and the gateways' clients. A command that names no valid owner is rejected.
 pub const CUSTOMERS: u32 = 9;
 

@@ -14,6 +14,7 @@ pub mod event;
 pub mod event_body_row;
 pub mod event_row;
 pub mod event_sink;
+pub mod extensions;
 pub mod fees;
 pub mod funds;
 pub mod funds_body;

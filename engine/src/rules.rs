@@ -4,6 +4,7 @@
 //! features' state is in `venue`. `controls` runs the pre-trade checks in sequence, and `time` drives everything that
 //! happens without a command.
 
+mod account_names;
 mod addressing;
 mod busts;
 mod calendars;
@@ -14,6 +15,7 @@ mod credentials;
 mod customers;
 mod end_of_day;
 mod expiry;
+mod extensions;
 mod funding;
 mod funds_check;
 mod instrument_rules;

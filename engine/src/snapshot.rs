@@ -8,6 +8,7 @@
 mod calendars;
 mod customers;
 mod error;
+mod extensions;
 mod fills;
 mod format;
 mod funds;
@@ -76,6 +77,7 @@ impl Engine {
         writer.section(RISK, |out| self.save_risk(out));
         writer.section(TASKS, |out| self.save_tasks(out));
         writer.section(FILLS, |out| self.save_fills(out));
+        self.save_extensions(&mut writer);
         if !self.calendars.is_empty() {
             writer.section(CALENDARS, |out| self.save_calendars(out));
         }
@@ -113,6 +115,7 @@ impl Engine {
         sections.read(RISK, |reader| engine.load_risk(reader))?;
         sections.read(TASKS, |reader| engine.load_tasks(reader))?;
         sections.read(FILLS, |reader| engine.load_fills(reader))?;
+        engine.load_extensions(&mut sections)?;
         if engine.logic_version >= crate::logic::CALENDARS && sections.is_next(CALENDARS) {
             sections.read(CALENDARS, |reader| engine.load_calendars(reader))?;
         }

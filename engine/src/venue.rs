@@ -1,6 +1,7 @@
 //! The venue's state besides its books: users, phases, schedules, instrument rules, risk limits, recent trades and
 //! unfinished tasks. The logic that uses it is in `rules`.
 
+pub mod account_names;
 pub mod busts;
 pub mod calendars;
 pub mod credentials;

@@ -189,6 +189,8 @@ class EngineState:
     customers: dict[str, Customer] = field(default_factory=dict)
     customer_revision: int = 0
     credentials: Credentials = field(default_factory=Credentials)
+    account_names: dict[tuple[str, bytes], int] = field(default_factory=dict)
+    """The number of each named account, by owner and digest of the name."""
     assigned: list[Assignment] = field(default_factory=list)
     calendars: dict[str, Timetable] = field(default_factory=dict)
     calendar_draft: dict[int, Timetable] = field(default_factory=dict)

@@ -54,6 +54,8 @@ FORMER_WALLETS_MAX = 2**20
 """The limit before logic version 9."""
 FEE_RATE_MAX = 100_000
 """The highest fee and the highest rebate, in millionths."""
+ACCOUNT_NAMES_MAX = 2**20
+ACCOUNT_NAMES_GUARANTEED = 256
 OWNER_RATES_MAX = 2**18
 TICK_LOT_DIGITS_MAX = 5
 """Maximum number of significant digits of a funded instrument's tick × lot."""

@@ -38,6 +38,8 @@ class Order:
     """Time priority: assigned when the order joins its queue or, for an untriggered stop, when it is accepted."""
     owner: str = ""
     """The session's user or tenant when the order was entered, whose wallets it keeps."""
+    busted: int = 0
+    """The part of `filled` that was busted; 0 below logic version 9."""
 
     @property
     def shown(self) -> int:

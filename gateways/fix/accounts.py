@@ -1,12 +1,12 @@
 """Maps a FIX `Account` (1) to the venue's account number."""
 
-import hashlib
+from seriatim.engine.accounts import NAMED_ACCOUNT_MIN, hashed_number, number_or_digest
 
-NAMED_ACCOUNT_MIN = 2**31
+__all__ = ["NAMED_ACCOUNT_MIN", "account_number"]
 
 
 def account_number(account: bytes) -> int:
-    """Return the account number. A number below 2^32 is used as is; other text is hashed to 2^31 or above."""
-    if account.isdigit() and int(account) < 2**32:
-        return int(account)
-    return NAMED_ACCOUNT_MIN + int.from_bytes(hashlib.sha256(account).digest()[:4], "little") % (NAMED_ACCOUNT_MIN - 1)
+    """Return a number below 2^32 as is, and the hash of other text, from 2^31 on. A name has another number if its
+    owner has an earlier name with the same hash; `seriatim.engine.NameAccount` asks the venue.
+    """
+    return hashed_number(number_or_digest(account))

@@ -49,6 +49,7 @@ from seriatim.gateways.fix.message_file import MessageFile
 from seriatim.gateways.fix.metrics import GatewayMetrics
 from seriatim.gateways.fix.native_gateway import Admission, create_gateway, read_dictionaries
 from seriatim.gateways.fix.operations import Operations
+from seriatim.gateways.fix.quote_assets import quote_assets
 from seriatim.gateways.fix.session_list import SessionListQuery
 from seriatim.gateways.fix.session_owners import SessionOwners
 from seriatim.gateways.fix.session_queries import SessionQueries
@@ -542,17 +543,18 @@ class FixGateway:
 
     def _load_instruments(self) -> None:
         """Load the instruments. This blocks, so that no client is served over a new connection without them."""
+        terms, assets = NO_INSTRUMENTS, []
         try:
             terms = query_instruments(self._venue)
+            assets = quote_assets(self._venue)
         except SeriatimError as error:
             log.warning("instrument query failed", error=str(error))
-            terms = NO_INSTRUMENTS
-        self._deliver_instruments(terms)
+        self._deliver_instruments(terms, assets)
 
-    def _deliver_instruments(self, terms: np.ndarray) -> None:
+    def _deliver_instruments(self, terms: np.ndarray, assets: list[tuple[int, str]]) -> None:
         if len(terms):
             self._gateway.set_order_minimums(terms)
-        self._gateway.deliver_instruments(as_listings(terms))
+        self._gateway.deliver_instruments(as_listings(terms), assets)
 
 
 def _on_market_failure(error: str) -> None:

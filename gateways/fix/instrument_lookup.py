@@ -14,6 +14,7 @@ from seriatim.client._instruments import LAYOUTS, instruments_trailer
 from seriatim.config import ClientConfig
 from seriatim.engine.terms import LISTING_WITH_MINIMUMS, with_layout
 from seriatim.errors import SeriatimError
+from seriatim.gateways.fix.quote_assets import QuoteAssetQuery, QuoteAssets
 from seriatim.schemas import FollowEnd, FollowEnded, InstrumentsRequest
 
 log = Log("seriatim.fix")
@@ -29,16 +30,17 @@ NO_INSTRUMENTS = np.empty(0, LISTING_WITH_MINIMUMS)
 
 
 class InstrumentLookup:
-    """Completes each `request` by calling `deliver` with a LISTING_WITH_MINIMUMS array of all instruments.
+    """Completes each `request` by calling `deliver` with a LISTING_WITH_MINIMUMS array, and the quote assets.
 
     The array is empty if the recorder is unavailable. `deliver` is also called when the recorder is back.
     """
 
     def __init__(
-        self, config: ClientConfig, pool: RecorderConnectionPool, deliver: Callable[[np.ndarray], None]
+        self, config: ClientConfig, pool: RecorderConnectionPool, deliver: Callable[[np.ndarray, QuoteAssets], None]
     ) -> None:
         self._config, self._pool, self._deliver = config, pool, deliver
         self._query: RecorderQuery | None = None
+        self._asset_query: QuoteAssetQuery | None = None
         self._chunks: list[np.ndarray] = []
         self._rows: np.ndarray | None = None
         self._is_requested = self._is_unavailable = self._is_suspended = False
@@ -98,15 +100,15 @@ class InstrumentLookup:
                 is_current=True,
             )
         try:
-            rows = None if self._query is None else self._receive(self._query)
+            result = None if self._query is None else self._advance(self._query)
         except SeriatimError as error:
             self.close()
-            self._next_query_at, rows = now + RETRY_S, None
+            self._next_query_at, result = now + RETRY_S, None
             self._mark_unavailable(str(error))
-        if rows is not None:
+        if result is not None:
             self.close()
             self._next_query_at, self._is_unavailable = now + PAUSE_S, False
-            self._complete(rows)
+            self._complete(*result)
         elif now >= self._deadline:
             self._mark_unavailable(f"no recorder responded within {self._timeout_s:g} s")
 
@@ -114,7 +116,16 @@ class InstrumentLookup:
         """Drop the query in progress."""
         if self._query is not None:
             self._query.close()
-        self._query = self._rows = None
+        if self._asset_query is not None:
+            self._asset_query.close()
+        self._query = self._asset_query = self._rows = None
+
+    def _advance(self, query: RecorderQuery) -> tuple[np.ndarray, QuoteAssets] | None:
+        """Read the instruments and then the assets, which are thus at least as recent."""
+        if self._asset_query is None and self._receive(query) is not None:
+            self._asset_query = QuoteAssetQuery(self._config, self._pool)
+        assets = None if self._asset_query is None else self._asset_query.poll()
+        return None if self._rows is None or assets is None else (self._rows, assets)
 
     def _build_request(self, correlation_id: int, proof: bytes) -> InstrumentsRequest:
         self._chunks.clear()  # a new connection starts over
@@ -140,8 +151,8 @@ class InstrumentLookup:
             log.warning("instrument lookup failed; new instruments are unknown until it succeeds", error=reason)
         self._is_unavailable = True
         if self._is_requested:
-            self._complete(NO_INSTRUMENTS)
+            self._complete(NO_INSTRUMENTS, [])
 
-    def _complete(self, rows: np.ndarray) -> None:
+    def _complete(self, rows: np.ndarray, assets: QuoteAssets) -> None:
         self._is_requested, self._deadline = False, math.inf
-        self._deliver(rows)
+        self._deliver(rows, assets)

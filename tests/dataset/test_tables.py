@@ -316,7 +316,7 @@ def test_decimals_are_exact(tick: str, lot: str, ticks: int, lots: int, *, decim
     [("1e-10", "SIXTEEN-LETTERS! .*9 decimal"), ("1e18", "more than 38 digits")],
 )
 def test_a_value_that_does_not_fit_fails_only_its_column(tick: str, message: str, tmp_path: Path):
-    journal = open_journal(journal_with_one_trade(tmp_path, tick, "1", 10**12 - 1, 1))
+    journal = open_journal(journal_with_one_trade(tmp_path, tick, "1", 10**12 - 1, 1), decimals=9)
     for table in LOG_TABLES:
         with pytest.raises(ConfigError, match=message):
             getattr(journal, table).to_arrow()

@@ -308,6 +308,7 @@ def test_every_reason_has_its_case():
     user_reasons = {R.ANOTHER_USERS, R.SHARE_USED, R.USER_DISABLED, R.INVALID_USER}  # test_ownership.py, test_users.py
     tested = {case.reason for case in CASES} | {R.BOOK_FULL, R.TOO_MANY_LIMITS} | user_reasons
     tested |= set(map(R, range(R.UNKNOWN_CUSTOMER, R.TOO_MANY_CUSTOMERS + 1)))  # funds/test_customers.py
+    tested |= {R.TOO_MANY_ACCOUNTS}  # test_extensions.py
     tested |= {R.INVALID_CALENDAR, R.UNKNOWN_CALENDAR}  # test_calendars.py
     tested |= {R.OWNER_IN_DEFICIT, R.TRANSFER_TOO_OLD, R.TOO_MANY_WALLETS, R.TOO_MANY_WITHDRAWALS}  # funds/
     assert tested | set(NON_ENGINE_REASONS) == set(R)

@@ -390,6 +390,10 @@ SAMPLES: list[Message] = [
         generation=1,
         revision=4,
     ),
+    bus.AccountName(name_digest=HASH),
+    bus.ToAccountName(name_digest=HASH),
+    bus.KnownBusts(busted_qty=40),
+    bus.NameAccount(owner="desk", name_digest=HASH),
     bus.DefineAsset(asset="BTC", decimals=8),
     bus.DefineFundedInstrument(
         **_INSTRUMENT, base_asset="BTC", quote_asset="USD", maker_fee=-1, taker_fee=2, fee_cap=3

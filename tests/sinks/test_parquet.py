@@ -263,11 +263,7 @@ def test_the_sink_recovers_from_a_full_disk_without_loss(log: Path, tmp_path: Pa
     assert result.returncode == 0, result.stderr
 
 
-def test_decimals_must_fit_the_prices_and_cannot_change(log: Path, tmp_path: Path):
-    store = ParquetReader(tmp_path / "tables")
-    store.arguments += ("--decimals", "0")
-    with pytest.raises(ConfigError, match="different --decimals"):
-        write(log, store)
+def test_given_decimals_cannot_change(log: Path, tmp_path: Path):
     store = ParquetReader(tmp_path / "fine")
     store.arguments += ("--decimals", "12")
     write(log, store)
@@ -277,7 +273,7 @@ def test_decimals_must_fit_the_prices_and_cannot_change(log: Path, tmp_path: Pat
         write(log, store)
 
 
-def stored_quantity(folder: Path, lot_size: str, lots: int) -> Decimal:
+def stored_quantity(folder: Path, lot_size: str, lots: int) -> Decimal | None:
     """Store one order with 18 decimals, and read its quantity back."""
     venue, store = FundedVenue(folder), ParquetReader(folder / "tables")
     with venue.day():
@@ -294,8 +290,7 @@ def test_a_size_may_have_any_number_of_digits(lot_size: str, tmp_path: Path):
 
 
 def test_a_quantity_that_is_too_large_does_not_wrap_around(tmp_path: Path):
-    with pytest.raises(ConfigError, match="38 digits"):
-        stored_quantity(tmp_path, "1e9", 400_000_000_000)
+    assert stored_quantity(tmp_path, "1e9", 400_000_000_000) is None
 
 
 def test_a_directory_created_without_stop_prices_keeps_its_schema(log: Path, tmp_path: Path):

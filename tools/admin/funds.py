@@ -9,9 +9,10 @@ import click
 from seriatim.config import ClientConfig
 from seriatim.engine import Asset, Deposit, SettleWithdrawal, Transfer, Withdraw
 from seriatim.engine.state.limits import ASSET_DECIMALS_MAX
+from seriatim.tools.admin.accounts import ACCOUNT
 from seriatim.tools.admin.execution import Action, plain, sends_command
 from seriatim.tools.admin.funds_report import funds_report, report_tables
-from seriatim.tools.admin.param_types import ID, Amount
+from seriatim.tools.admin.param_types import Amount
 from seriatim.tools.admin.transfers import DEFAULT_SOURCE, NEXT, send_transfer
 from seriatim.tools.admin.wallet_owners import OWNER_HELP, WalletOwners, unchecked_option
 from seriatim.tools.options.param_types import Integer
@@ -43,7 +44,7 @@ numbering_options = stacked(
 amount_parameters = stacked(
     click.argument("amount", type=Amount()),
     click.argument("asset", type=Symbol()),
-    option("--account", type=ID, default=0, help="The account of OWNER."),
+    option("--account", type=ACCOUNT, default=0, help="The account of OWNER: a number or a name."),
     numbering_options,
     unchecked_option,
 )
@@ -120,7 +121,7 @@ def settle_command(withdrawal: int, result: str, source: str, number: int | None
 @click.argument("owner")
 @click.argument("to_owner")
 @amount_parameters
-@option("--to-account", type=ID, default=0, help="The account of TO_OWNER.")
+@option("--to-account", type=ACCOUNT, default=0, help="The account of TO_OWNER: a number or a name.")
 @sends_command
 def transfer_command(*, number: int | None, unchecked: bool, **fields: Any) -> Action:
     """Move AMOUNT of ASSET from OWNER to TO_OWNER.

@@ -1,10 +1,14 @@
 """`seriatim admin session` and `seriatim admin account`: kill switches."""
 
+from functools import partial
+
 import click
 
-from seriatim.engine import RiskScope, SetKillSwitch
-from seriatim.tools.admin.execution import sends_command
+from seriatim.engine import Command, RiskScope, SetKillSwitch
+from seriatim.tools.admin.accounts import ACCOUNT, for_target, owner_option
+from seriatim.tools.admin.execution import Action, sends_command
 from seriatim.tools.admin.param_types import ID
+from seriatim.tools.options.shared import stacked
 
 # Help text templates.
 KILL = """Cancel all orders of {subject} and reject new ones until it is released.
@@ -30,7 +34,8 @@ Examples:
 def kill_switch_group(scope: RiskScope, subject: str) -> click.Group:
     """The `kill` and `release` commands for sessions or for accounts."""
     name = scope.name.lower()
-    owner = click.argument("owner", metavar=name.upper(), type=ID)
+    argument = partial(click.argument, "target", metavar=name.upper())
+    target = stacked(argument(type=ACCOUNT), owner_option) if scope == RiskScope.ACCOUNT else argument(type=ID)
     group = click.Group(name, help=f"Engage or release the kill switch of {subject}.")
 
     @group.command(
@@ -38,15 +43,15 @@ def kill_switch_group(scope: RiskScope, subject: str) -> click.Group:
         short_help="Cancel all orders and reject new ones.",
         help=KILL.format(subject=subject, name=name, workaround=WORKAROUND[scope]),
     )
-    @owner
+    @target
     @sends_command
-    def kill_command(owner: int) -> SetKillSwitch:
-        return SetKillSwitch(scope, owner, engaged=True)
+    def kill_command(target: int | str, owner: str | None = None) -> Command | Action:
+        return for_target(scope, target, owner, partial(SetKillSwitch, scope, engaged=True))
 
     @group.command("release", short_help="Accept new orders again.", help=RELEASE.format(subject=subject, name=name))
-    @owner
+    @target
     @sends_command
-    def release_command(owner: int) -> SetKillSwitch:
-        return SetKillSwitch(scope, owner, engaged=False)
+    def release_command(target: int | str, owner: str | None = None) -> Command | Action:
+        return for_target(scope, target, owner, partial(SetKillSwitch, scope, engaged=False))
 
     return group

@@ -1,18 +1,21 @@
 """`seriatim admin limits`: pre-trade risk limits of sessions and accounts."""
 
+from functools import partial
+
 import click
 
-from seriatim.engine import CancelOn, RiskScope, SetLimits, SetPosition
-from seriatim.tools.admin.execution import sends_command
+from seriatim.engine import CancelOn, Command, RiskScope, SetLimits, SetPosition
+from seriatim.tools.admin.accounts import ACCOUNT, for_target, owner_option
+from seriatim.tools.admin.execution import Action, sends_command
 from seriatim.tools.admin.instrument_names import InstrumentName
-from seriatim.tools.admin.param_types import COUNT, ID, LOTS, VALUE, CancelOnList, Rate
+from seriatim.tools.admin.param_types import COUNT, LOTS, VALUE, CancelOnList, Rate
 from seriatim.tools.admin.targets import require_settings
 from seriatim.tools.options.param_types import Integer
-from seriatim.tools.options.shared import option
+from seriatim.tools.options.shared import option, stacked
 
 SCOPES = {scope.name.lower(): scope for scope in RiskScope}
 SCOPE = click.argument("scope", metavar="session|account", type=click.Choice(list(SCOPES)))
-OWNER = click.argument("owner", metavar="ID", type=ID)
+TARGET = stacked(click.argument("target", metavar="ID", type=ACCOUNT), owner_option)
 POSITION_MAX = 10**15
 
 
@@ -27,7 +30,7 @@ def command() -> None:
 
 @command.command("set", short_help="Replace all limits of a session or an account.")
 @SCOPE
-@OWNER
+@TARGET
 @option("--max-quantity", "order_quantity_max", type=LOTS, help="Maximum order quantity, in lots.")
 @option("--max-value", "order_value_max", type=VALUE, help="Maximum order value, in ticks × lots.")
 @option(
@@ -54,12 +57,13 @@ def command() -> None:
 def set_command(
     *,
     scope: str,
-    owner: int,
+    target: int | str,
+    owner: str | None,
     rate: tuple[int, int] | None,
     cancel_on: CancelOn | None,
     none: bool,
     **maxima: int | None,
-) -> SetLimits:
+) -> Command | Action:
     """Replace all limits of a session or an account. Limits that you omit are removed.
 
     An order must satisfy the limits of both its session and its account. A client can also request --cancel-on for its
@@ -75,14 +79,15 @@ def set_command(
     require_settings(none, *maxima.values(), rate, cancel_on)
     messages, interval_ns = rate or (None, 0)
     cancel_on = CancelOn(0) if cancel_on is None else cancel_on
-    return SetLimits(
-        SCOPES[scope], owner, rate_interval_ns=interval_ns, messages_max=messages, cancel_on=cancel_on, **maxima
+    limits = partial(
+        SetLimits, SCOPES[scope], rate_interval_ns=interval_ns, messages_max=messages, cancel_on=cancel_on, **maxima
     )
+    return for_target(SCOPES[scope], target, owner, limits)
 
 
 @command.command("position", short_help="Set a position.")
 @SCOPE
-@OWNER
+@TARGET
 @option("--instrument", type=InstrumentName(), required=True, help="Instrument ID or symbol.")
 @option(
     "--position",
@@ -91,11 +96,14 @@ def set_command(
     help="Net position in lots; negative for short.",
 )
 @sends_command
-def position_command(scope: str, owner: int, instrument: int, position: int) -> SetPosition:
+def position_command(
+    scope: str, target: int | str, owner: str | None, instrument: int, position: int
+) -> Command | Action:
     """Set the position of a session or an account in an instrument. Later trades adjust it.
 
     \b
     Examples:
       seriatim admin limits position account 7 --instrument 1 --position -200
     """
-    return SetPosition(SCOPES[scope], owner, instrument, position)
+    build = partial(SetPosition, SCOPES[scope], instrument=instrument, position=position)
+    return for_target(SCOPES[scope], target, owner, build)

@@ -4,8 +4,10 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
 from seriatim.engine import RiskScope
+from seriatim.engine.accounts import hashed_number, parse_account
 from seriatim.engine.open_orders import LiveOrders
 from seriatim.engine.settings import OwnerSettings
+from seriatim.errors import ConfigError
 from seriatim.sequencer.settings import VenueSettings
 
 
@@ -27,6 +29,17 @@ class Selection:
         """The selected sessions and accounts."""
         sessions = {(RiskScope.SESSION, selected_id) for selected_id in self.sessions}
         return sessions | {(RiskScope.ACCOUNT, selected_id) for selected_id in self.accounts}
+
+
+def numbers_of(account: int | str, settings: VenueSettings) -> set[int]:
+    """The numbers that an account has with any owner. Raises ConfigError for a name whose hash is another's."""
+    if isinstance(name := parse_account("account", str(account)), int):
+        return {name}
+    if numbers := {number for _, other, number in settings.account_names if other == name}:
+        return numbers
+    if (hashed := hashed_number(name)) in {number for *_, number in settings.account_names}:
+        raise ConfigError(f"no owner has an account named {account!r}")
+    return {hashed}
 
 
 def selected(settings: VenueSettings, selection: Selection) -> VenueSettings:

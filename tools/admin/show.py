@@ -14,12 +14,13 @@ from seriatim.journal import Meta
 from seriatim.journal.storage.lock import is_locked
 from seriatim.journal.storage.sync_marker import is_in_sync
 from seriatim.sequencer.settings import VenueSettings, venue_settings
+from seriatim.tools.admin.accounts import ACCOUNT
 from seriatim.tools.admin.execution import plain
 from seriatim.tools.admin.funds_report import Report, funds_report, report_tables
 from seriatim.tools.admin.instrument_names import InstrumentName, resolve_history
 from seriatim.tools.admin.owner_names import OwnerNames
 from seriatim.tools.admin.param_types import ID
-from seriatim.tools.admin.selection import Selection, selected, unknown_id_errors
+from seriatim.tools.admin.selection import Selection, numbers_of, selected, unknown_id_errors
 from seriatim.tools.admin.settings_json import as_json_object
 from seriatim.tools.admin.settings_tables import settings_tables
 from seriatim.tools.admin.wallet_owners import exact_name
@@ -39,7 +40,7 @@ from seriatim.tools.output.tables import console, print_line
     "--instrument", "instruments", type=InstrumentName(), multiple=True, help="Show only this instrument. Repeatable."
 )
 @option("--session", "sessions", type=ID, multiple=True, help="Show only this session. Repeatable.")
-@option("--account", "accounts", type=ID, multiple=True, help="Show only this account. Repeatable.")
+@option("--account", "accounts", type=ACCOUNT, multiple=True, help="Show only this account. Repeatable.")
 @KEY_FILE
 @FROM
 @at_option
@@ -49,7 +50,7 @@ def command(
     folder: Path,
     instruments: tuple[int, ...],
     sessions: tuple[int, ...],
-    accounts: tuple[int, ...],
+    accounts: tuple[int | str, ...],
     key_file: Path | None,
     snapshot: Path | None,
     at: Moment | None,
@@ -79,7 +80,8 @@ def command(
         with replica_at(folder, key_file, at, snapshot) as replica:
             settings = venue_settings(replica)
     instrument_ids = resolve_history(instruments, settings.engine.instrument_table())
-    selection = Selection(instrument_ids, frozenset(sessions), frozenset(accounts))
+    numbers = frozenset(number for account in accounts for number in numbers_of(account, settings))
+    selection = Selection(instrument_ids, frozenset(sessions), numbers)
     filtered, names = selected(settings, selection), OwnerNames(settings)
     funds = _selected_funds(settings.funds, selection, names)
     if as_json:

@@ -13,6 +13,7 @@ from seriatim.client._admin import administer, command_name
 from seriatim.client._operator_session import operator_client
 from seriatim.config import ClientConfig
 from seriatim.engine import Deposit, EventKind, Funds, SettleWithdrawal, Transfer, Withdraw
+from seriatim.engine.amounts import decimals_of
 from seriatim.engine.funds import TENANT_PREFIX
 from seriatim.engine.funds_commands import TransferCommand
 from seriatim.errors import CommandRejected, ConfigError, NoAnswer, SeriatimError
@@ -21,7 +22,7 @@ from seriatim.tools.admin.execution import plain, rejection_json
 from seriatim.tools.admin.wallet_owners import WalletOwners, exact_name
 from seriatim.tools.options.shared import is_given
 from seriatim.tools.output.tables import print_line
-from seriatim.venue.funding import asset_named, decimals_of
+from seriatim.venue.funding import asset_named
 from seriatim.venue.runtime.signals import Terminated
 
 DEFAULT_SOURCE = "admin"
@@ -134,7 +135,7 @@ def _check_arguments(command: TransferCommand, funds: Funds) -> None:
 
 
 def _describe(command: TransferCommand, name_of: Callable[[str], str]) -> str:
-    def wallet(owner: str, account: int) -> str:
+    def wallet(owner: str, account: int | str) -> str:
         return name_of(owner) + (f" (account {account})" if account else "")
 
     if isinstance(command, SettleWithdrawal):

@@ -23,7 +23,9 @@ ROWS_SHOWN = 1000
 @option("--csv", "as_csv", is_flag=True, help="Print CSV in which text and long ids stay text in a spreadsheet.")
 @option("--verbatim", is_flag=True, help="With --csv: omit the apostrophes that mark text for a spreadsheet.")
 @option("--parquet", type=NonEmptyPath(dir_okay=False), metavar="FILE", help="Write the rows to this Parquet file.")
-@option("--decimals", type=Integer(0, 18), default=9, help="Decimal places of prices and quantities.")
+@option(
+    "--decimals", type=Integer(0, 18), help="Decimal places of prices and quantities. [default: 9, or more if needed]"
+)
 @KEY_FILE
 @option("--json", "as_json", is_flag=True, help="Print a JSON line for each row; with --parquet, the summary.")
 def sql_command(
@@ -35,7 +37,7 @@ def sql_command(
     as_csv: bool,
     verbatim: bool,
     parquet: Path | None,
-    decimals: int,
+    decimals: int | None,
     key_file: Path | None,
     as_json: bool,
 ) -> None:

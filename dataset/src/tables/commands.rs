@@ -126,7 +126,8 @@ fn scope_of(command: &CommandFrame, replica: &Replica) -> Order {
     let is_decodable = reject_reason(replica) != Some(RejectReason::Skipped);
     scope.instrument = match is_decodable.then(|| engine::decode(command.body, replica.logic_version())) {
         Some(Ok(Command::MassCancel(filter))) => {
-            (scope.side, scope.account) = (Side::from(u8::from(filter.side)), filter.account);
+            let account = replica.engine().named_account(command.session, command.body).or(filter.account);
+            (scope.side, scope.account) = (Side::from(u8::from(filter.side)), account);
             filter.instrument
         }
         Some(Ok(Command::ReportTrade(report))) => {

@@ -253,7 +253,7 @@ impl Table for OrderEvents {
                     }
                 }
                 Event::Administered(_) => {
-                    if let Some((mut request, fields)) = GatewayReject::decode(command, event) {
+                    if let Some((mut request, fields)) = GatewayReject::decode(command, event, replica.engine()) {
                         let named = fields.symbol.as_ref().and_then(|symbol| self.by_symbol.get(&Label::new(symbol)));
                         request.terms.instrument = named.copied().filter(|id| is_listed(*id, replica));
                         self.reject(request, "gateway", Some(fields), out);

@@ -8,7 +8,7 @@ of order, duplicated or redundant.
 from collections.abc import Callable
 
 from seriatim.engine.errors import SnapshotError
-from seriatim.engine.reference.snapshot import funds, orders, tasks, trades
+from seriatim.engine.reference.snapshot import extensions, funds, orders, tasks, trades
 from seriatim.engine.state.engine_state import EngineState
 from seriatim.engine.state.snapshot import (
     FORMAT_VERSIONS,
@@ -62,6 +62,7 @@ def save(state: EngineState, outcome_hash: int) -> bytes:
         sections += _section(b"CRED", customers.write_credentials(state.credentials))
     for name, (write, _) in sections_of(state).items():
         sections += _section(name, write(state))
+    sections += b"".join(_section(*each) for each in extensions.write(state))
     if state.calendars or state.calendar_draft:
         sections += _section(b"CALE", calendars.write(state))
     if state.funds.is_used:
@@ -91,6 +92,7 @@ def load(snapshot: bytes) -> tuple[EngineState, int]:
         section = reader.section(name)
         read(section, state)
         section.finish()
+    extensions.read(reader, state)
     if state.logic_version >= 7 and reader.has_remaining and not reader.is_at(b"FUND"):
         calendars.read(reader.section(b"CALE"), state)
     if state.logic_version >= 8 and reader.has_remaining:

@@ -4,6 +4,7 @@ pub use crate::protocol::addressing::*;
 pub use crate::protocol::administration::*;
 pub use crate::protocol::calendars::*;
 pub use crate::protocol::customers::*;
+pub use crate::protocol::extensions::AccountName;
 pub use crate::protocol::funds::*;
 pub use crate::protocol::optional::Optional;
 use messages::{
@@ -72,6 +73,8 @@ pub enum Command {
     SetLimits(SetLimits),
     /// Sets the position of a session or an account.
     SetPosition(SetPosition),
+    /// Gives this owner's account name its permanent number.
+    NameAccount([u8; 16], AccountName),
     /// Engages or releases a kill switch.
     SetKillSwitch(SetKillSwitch),
     /// Disables, enables, kills or releases a user.
@@ -134,6 +137,7 @@ impl Command {
             Self::ReportTrade(_) => report_trade_codec::SBE_TEMPLATE_ID,
             Self::ReportExecution(_) => report_execution_codec::SBE_TEMPLATE_ID,
             Self::SetLimits(_) => set_limits_codec::SBE_TEMPLATE_ID,
+            Self::NameAccount(..) => messages::name_account_codec::SBE_TEMPLATE_ID,
             Self::SetPosition(_) => set_position_codec::SBE_TEMPLATE_ID,
             Self::SetKillSwitch(_) => set_kill_switch_codec::SBE_TEMPLATE_ID,
             Self::SetUserStatus(_) => set_user_status_codec::SBE_TEMPLATE_ID,
@@ -151,6 +155,7 @@ impl Command {
                     | Self::AmendInstrument(_)
                     | Self::DelistInstrument(_)
                     | Self::Customer(_)
+                    | Self::NameAccount(..)
                     | Self::Calendar(_)
                     | Self::Funds(_)
                     | Self::ReportTrade(_)

@@ -242,6 +242,11 @@ impl<'a> Fields<'a> {
         }
     }
 
+    pub fn name_account(&self) -> Command {
+        let message = wrap!(messages::name_account_codec::NameAccountDecoder, self);
+        Command::NameAccount(message.owner(), AccountName(message.name_digest()))
+    }
+
     pub fn set_position(&self) -> SetPosition {
         let message = wrap!(set_position_codec::SetPositionDecoder, self);
         SetPosition {

@@ -1,10 +1,13 @@
 //! Decodes commands. Lengths are checked here, because the generated decoders trust them; values are validated later.
 
-use crate::logic::{CUSTOMERS, FUNDS, HALTS, ORDER_ADDRESSING, ORDER_MINIMUMS, REPORTED_TRADES, VENUE_CONTROLS};
+use crate::logic::{
+    CUSTOMERS, EXTENSIONS, FUNDS, HALTS, ORDER_ADDRESSING, ORDER_MINIMUMS, REPORTED_TRADES, VENUE_CONTROLS,
+};
 use crate::protocol::command::{CalendarCommand, CancelOrder, Command, CustomerCommand, FundsCommand};
 use crate::protocol::command_fields::Fields;
 use crate::protocol::event::{RejectReason, Rejected};
 use crate::protocol::message::current;
+use messages::name_account_codec;
 use messages::{
     ReadBuf, SBE_SCHEMA_ID, amend_instrument_codec, bust_trade_codec, cancel_order_codec, cancel_order_extended_codec,
     clear_schedule_codec, configure_session_codec, define_asset_codec, define_instrument_codec,
@@ -131,6 +134,7 @@ fn decode_extended(template: u16, fields: &Fields) -> Command {
         bust_trade_codec::SBE_TEMPLATE_ID => Command::BustTrade(fields.bust_trade()),
         report_trade_codec::SBE_TEMPLATE_ID => Command::ReportTrade(fields.report_trade()),
         report_execution_codec::SBE_TEMPLATE_ID => Command::ReportExecution(fields.report_execution()),
+        name_account_codec::SBE_TEMPLATE_ID => fields.name_account(),
         set_limits_codec::SBE_TEMPLATE_ID => Command::SetLimits(fields.set_limits()),
         set_position_codec::SBE_TEMPLATE_ID => Command::SetPosition(fields.set_position()),
         set_user_status_codec::SBE_TEMPLATE_ID => Command::SetUserStatus(fields.set_user_status()),
@@ -174,6 +178,7 @@ fn block_min(template: u16, logic_version: u32) -> Option<u16> {
         set_instrument_rules_extended_codec::SBE_TEMPLATE_ID if logic_version >= ORDER_MINIMUMS => {
             set_instrument_rules_extended_codec::SBE_BLOCK_LENGTH
         }
+        name_account_codec::SBE_TEMPLATE_ID if logic_version >= EXTENSIONS => name_account_codec::SBE_BLOCK_LENGTH,
         report_trade_codec::SBE_TEMPLATE_ID if logic_version >= REPORTED_TRADES => report_trade_codec::SBE_BLOCK_LENGTH,
         report_execution_codec::SBE_TEMPLATE_ID if logic_version >= REPORTED_TRADES => {
             report_execution_codec::SBE_BLOCK_LENGTH

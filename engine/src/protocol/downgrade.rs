@@ -70,6 +70,7 @@ fn older_reject_reason(reason: RejectReason, last_known: RejectReason) -> Reject
         TooManyWallets | TooManyWithdrawals | TooManyKeys => TooManyLimits,
         Halted | InstrumentDelisted | InstrumentAmended => WrongPhase,
         QuantityBelowMinimum | ValueBelowMinimum => InvalidQuantity,
+        TooManyAccounts => TooManyLimits,
         ShareUsed => TooManyOpenOrders,
         NullVal => NullVal, // an outcome that is not a reject
         _ => NotAllowed,

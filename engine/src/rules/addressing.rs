@@ -56,7 +56,7 @@ impl Engine {
     }
 
     /// Returns the slot of the session's live order that matches every field of `target`.
-    fn resolve(&mut self, session: u32, target: &OrderRef) -> Result<u32, RejectReason> {
+    pub(super) fn resolve(&mut self, session: u32, target: &OrderRef) -> Result<u32, RejectReason> {
         let slot = match target.order_id {
             0 => self.books.order(session, target.orig_cl_ord_id),
             order_id => self.books.order_by_id(session, order_id),

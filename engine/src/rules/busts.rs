@@ -14,6 +14,9 @@ impl Engine {
         let book = self.books.find(trade.instrument).expect("an instrument stays once it is defined");
         let fees = self.funds.reverse(bust.trade_id, &trade, book)?;
         self.busts.bust(bust.trade_id);
+        if self.logic_version >= crate::logic::EXTENSIONS {
+            self.busted_lots.count(&mut self.books, &trade);
+        }
         if !trade.is_reported() {
             self.risk.on_bust(&trade, book, &self.users);
         }

@@ -21,7 +21,7 @@ impl Engine {
             FundsCommand::DefineInstrument(instrument) => return self.define_funded(session, instrument, events),
             FundsCommand::DefineAsset(asset) => self.define_asset(*asset).map(|()| 0),
             FundsCommand::SetFees(set) => self.set_fees(set).map(|()| set.instrument.unwrap_or(0)),
-            FundsCommand::Transfer(transfer) => self.transfer(transfer).map(u32::from),
+            FundsCommand::Transfer(transfer) => self.transfer(transfer, &Default::default()).map(u32::from),
         }?;
         self.administered(session, command.template(), id, events);
         Ok(())

@@ -1,17 +1,19 @@
 //! Deposits, withdrawals and transfers. A refused one consumes its number too, so that a late retry cannot succeed.
 
+use super::account_names::NewNames;
 use super::{CommandResult, check};
 use crate::engine::Engine;
 use crate::limits::SOURCES_MAX;
 use crate::protocol::command::{SourceName, Transfer, TransferAction, WalletId, WideDecimal};
 use crate::protocol::event::RejectReason;
+use crate::protocol::extensions::Extensions;
 use crate::protocol::fees::Amount;
 use crate::venue::funds::records::{DecidedTransfer, EXTERNAL_OWNER, PostingKind};
 use crate::venue::funds::{Funds, Payment, Withdrawal};
 
 impl Engine {
     /// Executes a transfer unless its number is consumed. Returns true for the repeat of one that succeeded.
-    pub(super) fn transfer(&mut self, transfer: &Transfer) -> Result<bool, RejectReason> {
+    pub(super) fn transfer(&mut self, transfer: &Transfer, names: &Extensions) -> Result<bool, RejectReason> {
         let (funds, number, digest) = (&mut self.funds, transfer.number, transfer.action.digest());
         match funds.sources.get(&transfer.source) {
             _ if number == 0 => return Err(RejectReason::InvalidSource),
@@ -21,11 +23,14 @@ impl Engine {
             None if number == 1 && check::is_valid_symbol(&transfer.source) && funds.sources.len() < SOURCES_MAX => {}
             None => return Err(RejectReason::InvalidSource),
         }
-        let transfer = &mut transfer.clone();
-        let (resolved, funds) = (self.resolve_transfer(&mut transfer.action), &mut self.funds);
+        let (mut transfer, mut new_names) = (*transfer, NewNames::default());
+        let claimed = self
+            .resolve_transfer(&mut transfer.action)
+            .and_then(|()| self.claim_transfer_names(&mut transfer.action, names, &mut new_names));
+        let (funds, transfer) = (&mut self.funds, &transfer);
         let (wallet, amount) = funds.wallet_and_amount(transfer);
         let result = match transfer.action {
-            _ if resolved.is_err() => resolved,
+            _ if claimed.is_err() => claimed,
             TransferAction::Deposit { wallet, amount } => funds.deposit(&wallet, amount),
             TransferAction::Withdraw { wallet, amount } => funds.withdraw((transfer.source, number), wallet, amount),
             TransferAction::Settle { withdrawal, paid } => funds.settle_withdrawal((transfer.source, withdrawal), paid),
@@ -37,7 +42,7 @@ impl Engine {
         if let Some(changes) = &mut funds.wallets.changes {
             changes.transfer = Some(DecidedTransfer { transfer: *transfer, result, wallet, amount });
         }
-        result.map(|()| false)
+        result.map(|()| false).inspect_err(|_| self.forget_names(new_names))
     }
 }
 

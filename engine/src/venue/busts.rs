@@ -115,6 +115,11 @@ impl Busts {
         &self.ring[index_of(number)]
     }
 
+    /// Returns the busted trades that are still in the ring.
+    pub(crate) fn busted(&self) -> impl Iterator<Item = &Trade> {
+        self.ring.iter().filter(|trade| trade.busted)
+    }
+
     /// Returns true if the ring holds a reported trade.
     pub(crate) fn has_reported(&self) -> bool {
         self.ring.iter().any(Trade::is_reported)

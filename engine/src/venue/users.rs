@@ -203,6 +203,11 @@ impl Users {
         is_free(self.accounts.owner(account)) && is_free(self.groups.owner(group))
     }
 
+    /// Returns the user for whom an account is reserved.
+    pub fn assignee(&self, account: u32) -> Option<u32> {
+        self.accounts.owner(account)
+    }
+
     /// Returns the assigned ranges of a kind.
     pub fn assigned(&self, kind: AssignedKind) -> &[Range] {
         if kind == AssignedKind::Account { &self.accounts.0 } else { &self.groups.0 }

@@ -1,6 +1,7 @@
 //! Order entry. [`entry`] converts a client's messages to commands, and [`report`] converts session events to messages.
 //! Both consult [`orders`], which is derived from those events alone.
 
+pub mod account;
 pub mod cancel_reject;
 pub mod client_id;
 pub mod commands;

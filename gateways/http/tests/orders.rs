@@ -397,7 +397,7 @@ fn busts_before_a_checkpoint_still_apply_to_retries_and_to_closed_orders() {
     [1, 2, 4].into_iter().for_each(|lots| venue.order(OTHER, Side::Sell, lots, 10_000));
     (1..=2).for_each(|trade_id| venue.apply(OPERATOR, Command::BustTrade(BustTrade { trade_id })));
     let retries = |orders: &OrderTracker| replaces_before_busts(1, br#"{"quantity":9}"#, orders, &venue.listings);
-    assert_eq!(retries(&venue.orders).len(), 2);
+    assert_eq!(retries(&venue.orders).len(), 5);
     assert_eq!(retries(&restarted(&venue.orders)), retries(&venue.orders));
 
     venue.order(OTHER, Side::Sell, 8, 10_000);
@@ -413,6 +413,19 @@ fn busts_before_a_checkpoint_still_apply_to_retries_and_to_closed_orders() {
 }
 
 #[test]
+fn a_replace_has_its_quantity_if_a_bust_overtakes_it() {
+    let (mut venue, mut events) = (TradingFixture::new(), Vec::new());
+    venue.order(OWNER, Side::Buy, 100, 10_000);
+    [40, 20, 5].into_iter().for_each(|lots| venue.order(OTHER, Side::Sell, lots, 10_000));
+    venue.apply(OPERATOR, Command::BustTrade(BustTrade { trade_id: 1 }));
+    let command = replace(1, br#"{"quantity":90}"#, &venue.orders, &venue.listings, u32::MAX).unwrap();
+    venue.apply(OPERATOR, Command::BustTrade(BustTrade { trade_id: 2 }));
+    venue.engine.execute(OWNER, &command, &mut events);
+    venue.deliver(OWNER, &events);
+    assert_eq!(Vec::from_iter(venue.orders.live().map(|order| (order.now.quantity, order.now.leaves))), [(90, 85)]);
+}
+
+#[test]
 fn a_retry_is_recognised_if_an_earlier_release_left_busts_out_of_its_checkpoint() {
     const BODY: &[u8] = br#"{"quantity":90}"#;
     let mut venue = TradingFixture::new();
@@ -420,12 +433,13 @@ fn a_retry_is_recognised_if_an_earlier_release_left_busts_out_of_its_checkpoint(
     [1, 2, 4, 8].into_iter().for_each(|lots| venue.order(OTHER, Side::Sell, lots, 10_000));
     let mut sent = Vec::new();
     for trade_id in 1..=3 {
-        sent.insert(0, replace(1, BODY, &venue.orders, &venue.listings, u32::MAX).unwrap());
+        sent.splice(..0, [9, 8].map(|logic| replace(1, BODY, &venue.orders, &venue.listings, logic).unwrap()));
         venue.apply(OPERATOR, Command::BustTrade(BustTrade { trade_id }));
         if trade_id == 1 {
             venue.orders.holdings.busts.clear();
         }
     }
+    sent.push(replace(1, BODY, &venue.orders, &venue.listings, 8).unwrap());
     assert_eq!(replaces_before_busts(1, BODY, &venue.orders, &venue.listings), sent);
 
     venue.order(OTHER, Side::Sell, 16, 10_000);

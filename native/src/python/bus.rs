@@ -29,7 +29,7 @@ fn missing_sender() -> PyErr {
 fn with_origin<'py>(py: Python<'py>, body: &[u8], origin: &[u8]) -> PyResult<Bound<'py, PyBytes>> {
     let root = MessageHeader::read(body).and_then(|it| body.get(..MESSAGE_HEADER_BYTES + usize::from(it.block_length)));
     let parts =
-        [root.ok_or_else(|| PyValueError::new_err("the command is incomplete"))?, origin, engine::trailer(body)];
+        [root.ok_or_else(|| PyValueError::new_err("the command is incomplete"))?, origin, engine::after_origin(body)];
     PyBytes::new_with(py, parts.iter().map(|part| part.len()).sum(), |mut out| {
         parts.iter().try_for_each(|part| Ok(std::io::Write::write_all(&mut out, part)?))
     })

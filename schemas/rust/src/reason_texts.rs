@@ -89,6 +89,7 @@ pub fn reject_text(reason: RejectReason) -> &'static str {
         RejectReason::TooManyCustomers => "the customer has 256 keys, or the venue has reached its limit of customers, keys or clients",
         RejectReason::QuantityBelowMinimum => "the quantity or the display quantity is below the instrument's minimum order quantity",
         RejectReason::ValueBelowMinimum => "price times the quantity or the display quantity is below the instrument's minimum order value",
+        RejectReason::TooManyAccounts => "no account number is available for a new name of this owner; use an existing account",
         RejectReason::NullVal => "",
     }
 }

@@ -85,6 +85,7 @@ pub enum RejectReason {
     TooManyCustomers = 0x57_u8,
     QuantityBelowMinimum = 0x5a_u8,
     ValueBelowMinimum = 0x5b_u8,
+    TooManyAccounts = 0x5f_u8,
     #[default]
     NullVal = 0xff_u8,
 }
@@ -176,6 +177,7 @@ impl From<u8> for RejectReason {
             0x57_u8 => Self::TooManyCustomers,
             0x5a_u8 => Self::QuantityBelowMinimum,
             0x5b_u8 => Self::ValueBelowMinimum,
+            0x5f_u8 => Self::TooManyAccounts,
             _ => Self::NullVal,
         }
     }
@@ -268,6 +270,7 @@ impl From<RejectReason> for u8 {
             RejectReason::TooManyCustomers => 0x57_u8,
             RejectReason::QuantityBelowMinimum => 0x5a_u8,
             RejectReason::ValueBelowMinimum => 0x5b_u8,
+            RejectReason::TooManyAccounts => 0x5f_u8,
             RejectReason::NullVal => 0xff_u8,
         }
     }
@@ -362,6 +365,7 @@ impl core::str::FromStr for RejectReason {
             "TooManyCustomers" => Ok(Self::TooManyCustomers),
             "QuantityBelowMinimum" => Ok(Self::QuantityBelowMinimum),
             "ValueBelowMinimum" => Ok(Self::ValueBelowMinimum),
+            "TooManyAccounts" => Ok(Self::TooManyAccounts),
             _ => Ok(Self::NullVal),
         }
     }
@@ -454,6 +458,7 @@ impl core::fmt::Display for RejectReason {
             Self::TooManyCustomers => write!(f, "TooManyCustomers"),
             Self::QuantityBelowMinimum => write!(f, "QuantityBelowMinimum"),
             Self::ValueBelowMinimum => write!(f, "ValueBelowMinimum"),
+            Self::TooManyAccounts => write!(f, "TooManyAccounts"),
             Self::NullVal => write!(f, "NullVal"),
         }
     }

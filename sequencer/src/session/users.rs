@@ -126,6 +126,9 @@ pub fn is_allowed(roles: Roles, template: u16, logic_version: u32) -> bool {
         set_instrument_rules_extended_codec::SBE_TEMPLATE_ID if logic_version >= ORDER_MINIMUMS => {
             roles.get_administer()
         }
+        messages::name_account_codec::SBE_TEMPLATE_ID if logic_version >= engine::logic::EXTENSIONS => {
+            roles.get_administer() || roles.get_treasury()
+        }
         set_halt_codec::SBE_TEMPLATE_ID if logic_version >= HALTS => roles.get_administer(),
         set_user_status_codec::SBE_TEMPLATE_ID if logic_version >= USER_STATUS => roles.get_administer(),
         define_asset_codec::SBE_TEMPLATE_ID..=set_fees_codec::SBE_TEMPLATE_ID if logic_version >= FUNDS => {

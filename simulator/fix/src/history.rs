@@ -70,6 +70,12 @@ pub fn retired(engine: &Engine) -> OrderMessage {
     OrderMessage::Retired(engine.instruments().map(|terms| terms.id).filter(is_retired).collect())
 }
 
+/// Returns the message with the quote asset of each funded instrument.
+pub fn quote_assets(engine: &Engine) -> OrderMessage {
+    let name = |id| Some(String::from_utf8_lossy(&engine.funding(id)?.quote.name).trim_end_matches('\0').to_owned());
+    OrderMessage::QuoteAssets(engine.instruments().filter_map(|terms| Some((terms.id, name(terms.id)?))).collect())
+}
+
 /// Returns the message with all instruments and their phases.
 pub fn instruments(engine: &Engine) -> OrderMessage {
     let all = engine.instruments().map(|terms| (*terms, engine.phase(terms.id).unwrap_or_default()));

@@ -22,6 +22,11 @@ pub const fn padded(text: &str) -> [u8; 16] {
     name
 }
 
+/// Returns one of several account names that all prefer the same number.
+pub fn account_name(index: u32) -> Option<engine::extensions::AccountName> {
+    Some(engine::extensions::AccountName(std::array::from_fn(|byte| (byte / 4 * (1 + index as usize)) as u8)))
+}
+
 /// Returns one of the accounts that get deposits.
 pub fn funded_account(random: &mut Random) -> u32 {
     random.one_in(4).into()

@@ -1,9 +1,10 @@
 //! The treasury of a funded run. Its record of transfers outlives every client and every restore, so that any session
 //! can retry any transfer, however late.
 
-use crate::actors::markets::{ASSETS, any_owner, funded_account, padded};
+use crate::actors::markets::{ASSETS, account_name, any_owner, funded_account, padded};
 use crate::environment::random::Random;
 use engine::command::{CustomerAction, CustomerCommand, FundsCommand, Transfer, TransferAction, WalletId, WideDecimal};
+use engine::extensions::Extensions;
 use sequencer::replica::Replica;
 
 const SOURCES: [[u8; 16]; 2] = [padded("bank"), padded("chain")];
@@ -84,6 +85,11 @@ impl Source {
             }
             _ => TransferAction::Move { wallet, amount: half, to_owner: to.owner, to_account: to.account },
         };
-        FundsCommand::Transfer(Transfer { source: *name, number, action }).encode()
+        let mut body = FundsCommand::Transfer(Transfer { source: *name, number, action }).encode();
+        if number > WINDOW && number.is_multiple_of(4) && !matches!(action, TransferAction::Settle { .. }) {
+            let to_account = account_name(to.account).filter(|_| matches!(action, TransferAction::Move { .. }));
+            Extensions { account: account_name(wallet.account), to_account, known_busts: None }.append_to(&mut body);
+        }
+        body
     }
 }

@@ -104,6 +104,11 @@ impl Workload {
                 let command = self.body(random, now_ns);
                 self.origins.with_number(random, command)
             }
+            6 if self.funded_ids.is_some() => {
+                let (mut order, account) = (self.new_order(random), markets::account_name(self.account(random)));
+                engine::extensions::Extensions { account, ..Default::default() }.append_to(&mut order);
+                order
+            }
             _ => self.body(random, now_ns),
         }
     }

@@ -1,17 +1,20 @@
 //! Checks balances, holds and fees. It follows the committed log with a ledger of its own, and uses none of the
 //! engine's arithmetic.
 
+mod account_names;
 mod customers;
 mod ledger;
 mod terms;
 mod transfers;
 
+use account_names::AccountNames;
 use customers::CustomerChecker;
 use engine::command::{Command, FundsCommand, Side, WalletId};
 use engine::event::{Administered, Event, Fill, TradeBusted};
+use engine::extensions::Extensions;
 use engine::funds::FEES_OWNER;
 use engine::limits::TRADES_KEPT;
-use engine::logic::COVERED_ORDERS;
+use engine::logic::{COVERED_ORDERS, EXTENSIONS};
 use engine::rows::EventRow;
 use engine::{Engine, LOGIC_VERSION, Recipient, UserName};
 use ledger::{Ledger, Name};
@@ -41,6 +44,7 @@ struct Settlement {
 pub struct FundsChecker {
     terms: Terms,
     ledger: Ledger,
+    account_names: AccountNames,
     transfers: TransferChecker,
     customers: CustomerChecker,
     /// The owner and account with which each live funded order was entered, by order id.
@@ -65,6 +69,11 @@ impl FundsChecker {
     fn apply(&mut self, frame: &SequencedFrame, replica: &Replica) -> Result<(), String> {
         let (engine, events) = (replica.engine(), replica.events());
         self.transfers.set_generation(replica.generation());
+        let names = Extensions::of(frame.command.body).filter(|_| engine.logic_version() >= EXTENSIONS);
+        let names = names.unwrap_or_default();
+        if let (Some(Event::Accepted(order)), Some(name)) = (events.first(), names.account) {
+            self.account_names.used(engine.owner_of(order.session), name, order.account)?;
+        }
         if let Some(response @ (Event::Administered(_) | Event::InstrumentDefined(_) | Event::Rejected(_))) =
             events.first()
         {
@@ -74,7 +83,11 @@ impl FundsChecker {
             }
             match command {
                 Ok(Command::Funds(FundsCommand::Transfer(transfer))) => {
-                    self.transfers.executed(&transfer, response, &self.terms, &mut self.ledger)?
+                    let mut resolved = transfer.action;
+                    if !matches!(response, Event::Rejected(_)) {
+                        self.account_names.resolve(&mut resolved, names, engine)?;
+                    }
+                    self.transfers.executed(&transfer, resolved, response, &self.terms, &mut self.ledger)?
                 }
                 Ok(command) if !matches!(response, Event::Rejected(_)) => self.terms.accepted(&command)?,
                 _ => {}

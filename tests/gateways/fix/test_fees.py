@@ -36,6 +36,9 @@ def venue(tmp_path: Path) -> Iterator[Deployment]:
 
 def commissions(reports: list[Message]) -> list[tuple[str, str]]:
     assert all(report.get(13) == ("3" if report.get(12) else "") and not report.get(1) for report in reports)
+    for report in reports:
+        currency = "USD" if report.get(12) else ""
+        assert (report.get(120), report.get(479)) == ((currency, "") if report.get(20) else ("", currency))
     return [(report[11], report[12]) for report in reports if report.get(12)]
 
 

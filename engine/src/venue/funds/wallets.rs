@@ -158,6 +158,12 @@ impl Wallets {
         self.by_id.get(id).copied()
     }
 
+    /// Returns true if the owner has a wallet in this account.
+    pub fn has_account(&self, owner: UserName, account: u32) -> bool {
+        let [first, last] = [0, u8::MAX].map(|byte| WalletId { owner, account, asset: [byte; 16] });
+        self.by_id.range(first..=last).next().is_some()
+    }
+
     /// Returns a wallet that is known to be open.
     pub fn existing(&self, id: &WalletId) -> u32 {
         self.by_id[id]

@@ -215,6 +215,8 @@ pub enum OrderMessage {
     Renumber(Box<Claim>, Renumbering),
     /// Appends a dictionary to the configured ones.
     Dictionary(Box<Dictionary>),
+    /// The id and the quote asset of each funded instrument.
+    QuoteAssets(Vec<(u32, String)>),
     /// The instrument ids that were delisted or amended.
     Retired(Vec<u32>),
     /// Replaces all order minimums.

@@ -191,6 +191,7 @@ impl<E: Environment> OrderEntry<E> {
             }
             OrderMessage::Dictionary(dictionary) => self.shared.dictionaries.push(dictionary.into()),
             OrderMessage::Minimums(minimums) => self.shared.instruments.minimums = minimums,
+            OrderMessage::QuoteAssets(assets) => self.shared.instruments.add_quote_assets(assets),
             OrderMessage::Retired(ids) => ids.into_iter().for_each(|id| _ = self.shared.instruments.retire(id)),
             OrderMessage::Instruments(instruments) => self.finish_lookup(instruments),
             OrderMessage::Stop => {

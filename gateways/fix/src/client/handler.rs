@@ -31,7 +31,7 @@ use crate::trading::order_tags::{
 use crate::trading::reasons;
 use crate::trading::rejected_request::RejectedRequest;
 use crate::trading::report::{MissingData, ReportGenerator};
-use crate::trading::report_format::{MICROSECONDS_FIELD, ReportFormat};
+use crate::trading::report_format::ReportFormat;
 use crate::wire::message::{Message, Parser};
 use crate::wire::outbox::Outbox;
 use crate::wire::route::Route;
@@ -186,8 +186,9 @@ impl SessionHandler for Context<'_> {
             Some(receipt) => receipt.write(outbound, handler.next_in, &mut handler.command),
             None => encode_message(outbound, handler.next_in, &mut handler.command),
         }
-        if outbound.kind == LOGON && handler.options.has_microseconds {
-            handler.command.extend_from_slice(MICROSECONDS_FIELD);
+        if outbound.kind == LOGON {
+            let has_fee_currency = handler.entry.logic_version >= engine::logic::FEE_CURRENCY;
+            ReportFormat::new(handler.options.has_microseconds, has_fee_currency).append_to_logon(&mut handler.command);
         }
         handler.rejected.move_to(&mut handler.command);
         handler.push();
@@ -299,7 +300,7 @@ impl OrderEntryHandler {
             cancel_after_ns: profile.cancel_after_ns,
             options: profile.options,
             copier: profile.options.is_drop_copy.then(|| {
-                let format = ReportFormat::of_setting(profile.options.has_microseconds);
+                let format = ReportFormat::new(profile.options.has_microseconds, true); // copies are logged whole
                 Box::new(Copier::new(profile.version, Rc::clone(&profile.dictionary), format))
             }),
             waits_for_instruments: false,

@@ -6,6 +6,7 @@ mod hubs;
 mod mass;
 mod resends;
 
+use crate::trading::account::{Account, is_name};
 use crate::trading::commands::{ENCODE_BUFFER, add_next_in};
 use crate::trading::execution::Version;
 use crate::trading::field_rules;
@@ -19,7 +20,8 @@ use crate::wire::tags::Tag;
 use crate::wire::write::Body;
 use engine::command::{Command, ExtendedOrder, NewOrder, OrdType, TimeInForce};
 use engine::event::RejectReason;
-use engine::logic::ORDER_ADDRESSING;
+use engine::extensions::Extensions;
+use engine::logic::{EXTENSIONS, ORDER_ADDRESSING};
 use engine::{LOGIC_VERSION, encode_order_command};
 
 /// Ids that a response echoes.
@@ -39,6 +41,8 @@ const STATUS_REQUEST_TAGS: [Tag; 5] = [CL_ORD_ID, ORDER_ID, SIDE, SYMBOL, ORD_ST
 /// Encodes commands. Reuses its buffers, so it does not allocate in steady state.
 pub struct CommandEncoder {
     command: Vec<u8>,
+    /// The extensions of the command that is being encoded.
+    extensions: Extensions,
     pub(crate) responder: Responder,
     /// Port of the market data acceptor; 0 for none.
     pub market_port: u16,
@@ -55,6 +59,7 @@ impl CommandEncoder {
     pub fn new(version: Version) -> Self {
         Self {
             command: Vec::new(),
+            extensions: Extensions::default(),
             responder: Responder::new(version),
             market_port: 0,
             logic_version: LOGIC_VERSION,
@@ -73,10 +78,14 @@ impl CommandEncoder {
             || match message.kind() {
                 MASS_STATUS_REQUEST => true,
                 MASS_CANCEL_REQUEST => {
-                    message.get(ON_BEHALF_OF_COMP_ID).is_some() || mass::account_name(message).is_some()
+                    message.get(ON_BEHALF_OF_COMP_ID).is_some() || message.get(ACCOUNT).is_some_and(is_name)
                 }
                 CANCEL_REQUEST => is_checked_by_gateway || !changes::account_matches(message, orders),
-                REPLACE_REQUEST => is_checked_by_gateway || changes::needs_order(message, orders),
+                REPLACE_REQUEST => {
+                    is_checked_by_gateway
+                        || changes::needs_order(message, orders)
+                        || changes::has_other_account_name(message, orders)
+                }
                 _ => false,
             }
     }
@@ -120,6 +129,7 @@ impl CommandEncoder {
         {
             return send(self.responder.reject_request(message, &RequestError::Unsupported(field), next_in));
         }
+        self.extensions = Extensions::default();
         let encoded = match message.kind() {
             NEW_ORDER => self.new_order(message, next_in, orders, instruments),
             CANCEL_REQUEST => self.cancel(message, next_in, orders, instruments),
@@ -177,7 +187,7 @@ impl CommandEncoder {
             price: increments_of(message, PRICE, instrument.tick_size)?,
             quantity: required_increments(message, ORDER_QTY, instrument.lot_size)?,
             instrument: instrument.id,
-            account: account_of(message)?,
+            account: Account::of(message)?.map_or(0, |account| self.state_account(account)),
             side: side_of(message)?,
             ord_type,
             time_in_force,
@@ -187,13 +197,22 @@ impl CommandEncoder {
         Ok(())
     }
 
-    /// Encodes an order command, followed by `next_in`, the routing fields and `fix_fields`.
+    /// Returns the value of the command's account field, and attaches the name if the account has one.
+    fn state_account(&mut self, account: Account) -> u32 {
+        self.extensions.account = account.name;
+        account.number
+    }
+
+    /// Encodes an order command, followed by `next_in`, its extensions, the routing fields and `fix_fields`.
     fn write(&mut self, command: &Command, next_in: u64, fix_fields: &[(Tag, &[u8])]) {
         let mut buffer = ENCODE_BUFFER;
         let length = encode_order_command(command, &mut buffer);
         self.command.clear();
         self.command.extend_from_slice(&buffer[..length]);
         add_next_in(&mut self.command, next_in);
+        if self.logic_version >= EXTENSIONS {
+            self.extensions.append_to(&mut self.command);
+        }
         let mut body = Body::new(&mut self.command);
         body.fields(self.responder.route());
         fix_fields.iter().for_each(|(tag, value)| body.field(*tag, value));

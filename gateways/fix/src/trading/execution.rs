@@ -19,6 +19,15 @@ pub use crate::trading::version::Version;
 /// `CommType` (13) of an amount of money.
 const ABSOLUTE: &[u8] = b"3";
 
+/// The fee of a trade.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Fee<'a> {
+    /// Negative for a rebate.
+    pub amount: Amount,
+    /// The quote asset, if the session's [`ReportFormat`] has it.
+    pub currency: Option<&'a [u8]>,
+}
+
 /// The cause of an execution report, from which `ExecType` (150) is derived.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ExecKind<'a> {
@@ -35,10 +44,10 @@ pub enum ExecKind<'a> {
         /// The schema's `Liquidity` value.
         liquidity: u8,
         /// The fee, if the trade is funded.
-        fee: Option<Amount>,
+        fee: Option<Fee<'a>>,
     },
     /// The trade with this `ExecID` (17) and this fee was busted.
-    TradeCancel(&'a [u8], Option<Amount>),
+    TradeCancel(&'a [u8], Option<Fee<'a>>),
     /// The order was replaced at the client's request.
     Replaced,
     /// The stop order was triggered.
@@ -191,6 +200,10 @@ impl ExecutionReport<'_> {
         if let Some(display_quantity) = display_quantity.filter(|_| version != Version::Fix50) {
             body.decimal(MAX_FLOOR, display_quantity);
         }
+        // FIX 4.2 has no CommCurrency (479), and its Currency (15) would be read as that of a pair's quantity.
+        if let Some(currency) = self.cause.fee_currency().filter(|_| version == Version::Fix42) {
+            body.field(SETTL_CURRENCY, currency);
+        }
         if let Some(expire_ns) = order.expire_ns.get() {
             body.field(EXPIRE_TIME, &write_time(expire_ns));
         }
@@ -200,6 +213,9 @@ impl ExecutionReport<'_> {
             body.field(EXEC_RESTATEMENT_REASON, reason);
         }
         if version != Version::Fix42 {
+            if let Some(currency) = self.cause.fee_currency() {
+                body.field(COMM_CURRENCY, currency);
+            }
             if !order.stop_price.is_none() && order.state == State::Live {
                 body.field(WORKING_INDICATOR, if order.is_untriggered { b"N" } else { b"Y" });
             }
@@ -220,11 +236,18 @@ impl ExecKind<'_> {
     /// Returns `Commission` (12). A bust negates that of its trade, so that the reports add up to the fees paid.
     fn commission(&self) -> Option<Decimal> {
         let (fee, sign) = match *self {
-            Self::Trade { fee, .. } => (fee?, 1),
-            Self::TradeCancel(_, fee) => (fee?, -1),
+            Self::Trade { fee, .. } => (fee?.amount, 1),
+            Self::TradeCancel(_, fee) => (fee?.amount, -1),
             _ => return None,
         };
         Some(Decimal { mantissa: sign * fee.units, exponent: -i32::from(fee.decimals) })
+    }
+
+    fn fee_currency(&self) -> Option<&[u8]> {
+        match *self {
+            Self::Trade { fee, .. } | Self::TradeCancel(_, fee) => fee?.currency,
+            _ => None,
+        }
     }
 
     /// Returns `ExecTransType` (20), which exists only up to FIX 4.2.

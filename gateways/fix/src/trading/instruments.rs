@@ -37,6 +37,8 @@ pub struct Instruments {
     retired: BTreeSet<u32>,
     /// Some instruments share a symbol, which only old journals allow.
     has_duplicates: bool,
+    /// The quote asset of each funded instrument. It never changes.
+    quote_assets: BTreeMap<u32, String>,
     /// The phases that are known, by id.
     phases: BTreeMap<u32, TradingPhase>,
     /// The number of instruments in each of [`VENUE_PHASES`].
@@ -80,6 +82,16 @@ impl Instruments {
         for (count, counted) in self.phase_counts.iter_mut().zip(VENUE_PHASES) {
             *count = *count + u32::from(phase == counted) - u32::from(previous == Some(counted));
         }
+    }
+
+    /// Adds the quote assets of funded instruments, by id.
+    pub fn add_quote_assets(&mut self, assets: Vec<(u32, String)>) {
+        self.quote_assets.extend(assets);
+    }
+
+    /// Returns the asset in which an instrument's fees are paid.
+    pub fn quote_asset(&self, id: u32) -> Option<&[u8]> {
+        self.quote_assets.get(&id).map(String::as_bytes)
     }
 
     /// Returns the most active phase of any instrument.

@@ -8,6 +8,8 @@ use engine::event::RejectReason;
 
 /// The text for a request that names a live order by an id that is no longer, or never became, its ClOrdID.
 const STALE_ID: &str = "OrigClOrdID (41) or OrderID (37) is not current; this reject carries the order's current ids";
+/// The text for a replace that changes Account (1).
+pub const ACCOUNT_CHANGED: &str = "a replace cannot change Account (1)";
 /// The text for a replace that changes OrdType (40).
 pub const ORD_TYPE_CHANGED: &str = "a replace cannot change OrdType (40)";
 /// The text for a replace that changes StopPx (99) of an order that is not a plain stop order.
@@ -53,7 +55,7 @@ fn changed_term(replace: &ExtendedReplace, order: &Order) -> Option<&'static str
     Some(match term {
         Term::OrdType => ORD_TYPE_CHANGED,
         Term::TimeInForce => "a replace cannot change TimeInForce (59)",
-        Term::Account => "a replace cannot change Account (1)",
+        Term::Account => ACCOUNT_CHANGED,
         Term::DisplayQuantity => "a replace cannot change MaxFloor (111) or DisplayQty (1138)",
         Term::ExpireTime => "a replace cannot change ExpireTime (126) or ExpireDate (432)",
         Term::Instructions => "a replace cannot change ExecInst (18)",

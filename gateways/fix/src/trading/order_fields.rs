@@ -10,7 +10,6 @@ use crate::wire::time::{read_end_of_day, read_time};
 use engine::command::{Attributes, ExecInst, Optional, OptionalSide, OrdType, SelfTradePrevention, Side, TimeInForce};
 use engine::event::RejectReason;
 use gateways::decimal::{Decimal, Size};
-use sha2::{Digest, Sha256};
 
 /// The reason for which the gateway rejects a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,9 +30,6 @@ pub enum RequestError {
 pub const LIMIT_ON_CLOSE: &[u8] = b"B";
 
 const DAY_NS: i64 = 86_400_000_000_000;
-
-/// The lowest account number that a name maps to.
-const NAMED_ACCOUNT_MIN: u32 = 1 << 31;
 
 /// Returns the instrument of `Symbol` (55) or `SecurityID` (48).
 pub fn instrument_of<'a>(message: &Message, instruments: &'a Instruments) -> Result<&'a Instrument, RequestError> {
@@ -62,16 +58,6 @@ pub fn increments_of(message: &Message, tag: Tag, size: Size) -> Result<Option<i
 /// Returns a required price in ticks, or quantity in lots.
 pub fn required_increments(message: &Message, tag: Tag, size: Size) -> Result<i64, RequestError> {
     increments_of(message, tag, size)?.ok_or(RequestError::Missing(tag))
-}
-
-/// Returns the engine's number for `Account` (1); 0 if it is absent. A name is hashed, so that all gateways agree
-/// without a table. The hash must never change: limits and positions are stored under it.
-pub fn account_of(message: &Message) -> Result<u32, RequestError> {
-    let Some(text) = optional_id(message, ACCOUNT)? else { return Ok(0) };
-    Ok(numeric_account(text).unwrap_or_else(|| {
-        let hash = Sha256::digest(text);
-        NAMED_ACCOUNT_MIN + u32::from_le_bytes(std::array::from_fn(|index| hash[index])) % (NAMED_ACCOUNT_MIN - 1)
-    }))
 }
 
 /// Returns the number of an `Account` (1) that is not a name.

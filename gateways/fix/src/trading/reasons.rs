@@ -20,6 +20,7 @@ pub fn ord_rej_reason(reason: RejectReason, version: Version) -> u8 {
         | RejectReason::PositionAboveMaximum
         | RejectReason::InsufficientFunds
         | RejectReason::TooManyWallets
+        | RejectReason::TooManyAccounts
         | RejectReason::RateExceeded => 3,
         RejectReason::DuplicateClOrdId => 6,
         RejectReason::OutsidePriceBand | RejectReason::OutsideCollar if version == Version::Fix50 => 16,

@@ -11,12 +11,12 @@ use crate::session::resend::SentMessage;
 use crate::trading::client_id::ClientOrderId;
 use crate::trading::commands;
 use crate::trading::echo::Echo;
-use crate::trading::execution::{ExecKind, ExecutionReport, Restated, Version};
+use crate::trading::execution::{ExecKind, ExecutionReport, Fee, Restated, Version};
 use crate::trading::instruments::{Instrument, Instruments};
 use crate::trading::order_tags::*;
 use crate::trading::orders::{Order, Orders, trade_id};
 use crate::trading::reasons;
-use crate::trading::report_format::{MICROSECONDS_FIELD, ReportFormat};
+use crate::trading::report_format::ReportFormat;
 use crate::wire::fields::{field, first_field};
 use crate::wire::route::{Route, route_of};
 use crate::wire::tags::{self, TEXT, Tag};
@@ -64,7 +64,7 @@ pub struct Report<'a> {
 /// The missing data that prevented a report. No state has changed: load the data and retry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MissingData {
-    /// The definition of this instrument.
+    /// The definition or the quote asset of this instrument.
     Instrument(u32),
     /// The event that accepted the order with this id.
     Order(u64),
@@ -100,8 +100,7 @@ impl<'a> Report<'a> {
     pub fn parse(fix_fields: &'a [u8]) -> Option<Self> {
         let (tags::MSG_TYPE, kind, rest) = first_field(fix_fields)? else { return None };
         let (route, fields) = Route::parse(rest);
-        let fields =
-            if kind == tags::LOGON { fields.strip_suffix(MICROSECONDS_FIELD).unwrap_or(fields) } else { fields };
+        let fields = if kind == tags::LOGON { ReportFormat::split_logon(fields).0 } else { fields };
         Some(Self { kind, route, fields })
     }
 
@@ -166,7 +165,8 @@ impl ReportGenerator {
             }
             kind if ORDER_EVENTS.contains(&kind) => {
                 let instrument = instruments.get(event.instrument).ok_or(MissingData::Instrument(event.instrument))?;
-                self.order_report(event, commands::template(command), fix_fields, orders, instrument)?;
+                let fee = self.fee_of(event, instruments)?;
+                self.order_report(event, commands::template(command), fix_fields, orders, instrument, fee)?;
                 EXECUTION_REPORT
             }
             _ => tags::HEARTBEAT,
@@ -198,6 +198,13 @@ impl ReportGenerator {
         }
     }
 
+    /// Returns the fee of a funded fill or bust.
+    fn fee_of<'a>(&self, event: &EventRow, instruments: &'a Instruments) -> Result<Option<Fee<'a>>, MissingData> {
+        let Some(amount) = event.is_two_sided().then(|| event.fee()).flatten() else { return Ok(None) };
+        let quote_asset = || instruments.quote_asset(event.instrument).ok_or(MissingData::Instrument(event.instrument));
+        Ok(Some(Fee { amount, currency: self.format.has_fee_currency().then(quote_asset).transpose()? }))
+    }
+
     /// Writes the execution report for an order event.
     fn order_report(
         &mut self,
@@ -206,6 +213,7 @@ impl ReportGenerator {
         fix_fields: &[u8],
         orders: &mut Orders,
         instrument: &Instrument,
+        fee: Option<Fee>,
     ) -> Result<(), MissingData> {
         let kind = u16::from(event.kind);
         let is_replaced = kind == replaced_codec::SBE_TEMPLATE_ID;
@@ -214,7 +222,7 @@ impl ReportGenerator {
         let (cause, text) = match kind {
             filled_codec::SBE_TEMPLATE_ID => {
                 let (quantity, price, liquidity) = (event.quantity, event.price, event.liquidity);
-                (ExecKind::Trade { quantity, price, liquidity, fee: event.fee() }, "")
+                (ExecKind::Trade { quantity, price, liquidity, fee }, "")
             }
             reduced_codec::SBE_TEMPLATE_ID => {
                 (ExecKind::Restated(Restated::PartialDecline), reasons::cancel_text(reason))
@@ -223,9 +231,7 @@ impl ReportGenerator {
             replaced_codec::SBE_TEMPLATE_ID => (ExecKind::Replaced, ""),
             triggered_codec::SBE_TEMPLATE_ID => (ExecKind::Triggered, "stop order triggered"),
             refreshed_codec::SBE_TEMPLATE_ID => (ExecKind::Restated(Restated::Other), "display quantity replenished"),
-            trade_busted_codec::SBE_TEMPLATE_ID => {
-                (ExecKind::TradeCancel(&self.busted_exec_id, event.fee()), "trade busted")
-            }
+            trade_busted_codec::SBE_TEMPLATE_ID => (ExecKind::TradeCancel(&self.busted_exec_id, fee), "trade busted"),
             _ => (ExecKind::New, ""),
         };
         let is_requested = kind == cancelled_codec::SBE_TEMPLATE_ID && CANCELS.contains(&template);

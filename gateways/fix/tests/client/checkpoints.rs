@@ -24,7 +24,7 @@ fn request_with_shared_id(firm: &mut Firm, kind: &str, fields: &str) {
 
 /// A firm with a partly filled and replaced order, a filled one, a cancelled one and a rejected one.
 fn varied_orders() -> Firm {
-    let mut firm = Firm::logged_on();
+    let mut firm = Firm::logged_on_under(8);
     firm.buy("filled");
     firm.node.sell_as_operator();
     request_with_shared_id(&mut firm, "D", &format!("1=7|11=first|38=5|40=2|44=1.5|54=1|55=OAK|59=1|111=2|{TIME}"));
@@ -54,7 +54,7 @@ fn a_stored_checkpoint_stays_readable() {
 
 #[test]
 fn a_stored_checkpoint_with_every_optional_section_stays_readable() {
-    let mut firm = Firm::logged_on();
+    let mut firm = Firm::logged_on_under(8);
     firm.profile.options.has_microseconds = true;
     firm.reconnect(Gateway::Restarted);
     firm.request("A", RESUME);
@@ -74,6 +74,11 @@ fn a_stored_checkpoint_with_every_optional_section_stays_readable() {
         (state.next_number(), state.copies.position(7), state.copies.newest_session()),
         (500, Some(300), Some(9))
     );
+}
+
+#[test]
+fn a_stored_checkpoint_with_fee_currencies_stays_readable() {
+    assert!(check_golden(&Firm::logged_on(), "checkpoint_currency.txt").orders().format.has_fee_currency());
 }
 
 #[test]
@@ -183,7 +188,7 @@ fn a_connection_ends_if_no_checkpoint_replaces_the_deleted_events() {
 
 #[test]
 fn a_stored_checkpoint_of_a_renumbered_session_stays_readable() {
-    let mut firm = Firm::logged_on();
+    let mut firm = Firm::logged_on_under(8);
     crate::renumbering::renumber(&mut firm, None, Some(500), false);
     check_golden(&firm, "checkpoint_renumbered.txt");
 }

@@ -43,6 +43,8 @@ pub struct Firm {
     pub commands_left: usize,
     /// How far the firm's clock is ahead of the venue's.
     pub clock_ahead_ns: i64,
+    /// The logic version that each connection is given.
+    pub logic_version: u32,
     input: Vec<u8>,
     received: Vec<u8>,
 }
@@ -75,13 +77,19 @@ impl Firm {
             next_out: 1,
             commands_left: usize::MAX,
             clock_ahead_ns: 0,
+            logic_version: engine::LOGIC_VERSION,
             input: Vec::new(),
             received: Vec::new(),
         }
     }
 
     pub fn logged_on() -> Self {
-        let mut firm = Self::new(0);
+        Self::logged_on_under(engine::LOGIC_VERSION)
+    }
+
+    pub fn logged_on_under(logic_version: u32) -> Self {
+        let mut firm = Self { logic_version, ..Self::new(0) };
+        firm.client.set_logic_version(logic_version);
         assert_eq!(kinds(&firm.request("A", RESUME)), "A");
         firm
     }
@@ -108,6 +116,7 @@ impl Firm {
             let state = SessionState::read(&self.node.checkpoint(opened.next_event - 1), 1).expect("a checkpoint");
             self.client = Client::new(&self.profile, opened, state, now_ns);
         }
+        self.client.set_logic_version(self.logic_version);
         self.commands_left = usize::MAX;
         self.input.clear();
         self.received.clear();

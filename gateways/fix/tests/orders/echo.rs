@@ -69,14 +69,3 @@ fn a_request_with_an_oversized_echo_is_executed() {
         assert_eq!(fixture.exchange(&[&format!("{request} {TERMS}")], &[150, 54, 1, 526, 448]), [expected]);
     }
 }
-
-/// F25155 and F35683 have the same account number.
-#[test]
-fn a_mass_request_selects_no_order_of_another_account_name() {
-    let mut fixture = OrderFixture::new(&[Fix44]);
-    for name in ["FUND", "F25155", "F35683"] {
-        fixture.send(1, &[&format!("35=D 11={name} 1={name} 54=1 {TERMS}")]);
-    }
-    let requests = ["35=AF 584=S 585=7 1=F25155", "35=q 11=C 530=7 1=F25155", "35=q 11=C 530=7 1=FUND 526=c"];
-    assert_eq!(fixture.exchange(&requests, &[1, 39, 531, 526]), ["F25155|0||", "||0|", "FUND|4||", "||7|c"]);
-}

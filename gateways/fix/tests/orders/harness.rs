@@ -82,6 +82,12 @@ impl OrderFixture {
         fixture
     }
 
+    /// Moves the engine and the clients to the latest logic version.
+    pub fn upgrade(&mut self) {
+        assert!(self.engine.set_logic_version(engine::LOGIC_VERSION));
+        self.clients.iter_mut().for_each(|client| client.encoder.logic_version = engine::LOGIC_VERSION);
+    }
+
     /// Carries out a command of the operator.
     pub fn run_operator_command(&mut self, command: Command) {
         self.apply(OPERATOR, command);
@@ -110,6 +116,13 @@ impl OrderFixture {
     /// Sends a client's messages without waiting for reports. Fields are separated by spaces, and `~` is a space in a
     /// value. Commands stay in flight until the end, or until a message must wait for them.
     pub fn send(&mut self, session: u32, messages: &[&str]) {
+        for command in self.encode(session, messages) {
+            self.execute(session, &command);
+        }
+    }
+
+    /// Like [`Self::send`], but returns the commands that are still in flight.
+    pub fn encode(&mut self, session: u32, messages: &[&str]) -> Vec<Vec<u8>> {
         let (mut parser, mut commands) = (Parser::default(), Vec::<Vec<u8>>::new());
         for message in messages {
             let bytes = format!("{}\x01", message.replace(' ', "\x01").replace('~', " ")).into_bytes();
@@ -123,9 +136,7 @@ impl OrderFixture {
             let mut send = |command: &[u8]| commands.push(command.to_vec());
             client.encoder.encode(&message, client.next_in, &client.orders, &self.instruments, &mut send);
         }
-        for command in commands {
-            self.execute(session, &command);
-        }
+        commands
     }
 
     /// Pipelines messages from the first client. Returns the values of `tags` in each new report, joined by `|`.

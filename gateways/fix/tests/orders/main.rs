@@ -1,6 +1,8 @@
 //! Orders and their reports, against the real engine.
 
+mod accounts;
 mod addressing;
+mod busts;
 mod echo;
 mod fees;
 mod harness;

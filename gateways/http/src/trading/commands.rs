@@ -8,8 +8,9 @@ use crate::trading::problem::Problem;
 use engine::command::{Command, ExtendedOrder, OrderRef};
 use engine::encode_order_command;
 use engine::event::RejectReason;
+use engine::extensions::Extensions;
 use engine::limits::COMMAND_BODY_BYTES_MAX;
-use engine::logic::SCHEMA_VERSION_OF_KEYS;
+use engine::logic::{EXTENSIONS, SCHEMA_VERSION_OF_KEYS};
 use gateways::addressing::for_logic_version;
 use messages::boolean::Boolean;
 use sha2::{Digest, Sha256};
@@ -44,7 +45,7 @@ impl CommandKey {
 
     /// Returns the command with this key in an `Origin`.
     pub fn attach_to(self, command: &[u8]) -> Vec<u8> {
-        let (mut origin, trailer) = ([0; COMMAND_BODY_BYTES_MAX], engine::trailer(command));
+        let (mut origin, trailer) = ([0; COMMAND_BODY_BYTES_MAX], engine::after_origin(command));
         let length = engine::message!(origin_codec::OriginEncoder, origin, |it| {
             it.next_in_opt(None).key(&self.hash).key_life(self.life_ns)
         });
@@ -151,12 +152,19 @@ pub fn replace(
     let order = &orders.find(order_id).ok_or(NotSent::Rejected(RejectReason::UnknownOrder))?.now;
     let terms = listings.terms(order.instrument).ok_or(NotSent::UnknownInstrument)?;
     let replace = change.resolve(order_id, order.busted, terms).map_err(NotSent::Invalid)?;
-    encode_for_order(Command::ReplaceExtended(replace), order_id, orders, logic_version)
+    let command = encode_for_order(Command::ReplaceExtended(replace), order_id, orders, logic_version)?;
+    let depends_on_busts = logic_version >= EXTENSIONS && !replace.quantity.is_none();
+    Ok(if depends_on_busts { with_known_busts(command, order.busted) } else { command })
 }
 
-/// Returns what [`replace`] returned before each of the order's busts.
+fn with_known_busts(mut command: Vec<u8>, lots: i64) -> Vec<u8> {
+    Extensions { known_busts: Some(lots), ..Extensions::default() }.append_to(&mut command);
+    command
+}
+
+/// Returns what [`replace`] returned before each of the order's busts, and below [`EXTENSIONS`].
 pub fn replaces_before_busts(order_id: u64, body: &[u8], orders: &OrderTracker, listings: &Listings) -> Vec<Vec<u8>> {
-    let Some(order) = orders.find(order_id).filter(|order| order.now.busted > 0) else { return Vec::new() };
+    let Some(order) = orders.find(order_id) else { return Vec::new() };
     let before = |busted| {
         let terms = listings.terms(order.now.instrument)?;
         let replace = ChangeBody::parse(body).ok()?.resolve(order_id, busted, terms).ok()?;
@@ -170,7 +178,9 @@ pub fn replaces_before_busts(order_id: u64, body: &[u8], orders: &OrderTracker, 
         *total -= bust.quantity;
         Some(*total)
     });
-    totals.filter(|total| *total > 0).chain([0]).filter_map(before).collect()
+    let earlier = totals.filter(|total| *total > 0).chain((order.now.busted > 0).then_some(0));
+    let forms = earlier.filter_map(|busted| Some([with_known_busts(before(busted)?, busted), before(busted)?]));
+    forms.flatten().chain(before(order.now.busted)).collect()
 }
 
 fn encode_for_order(

@@ -316,7 +316,8 @@ impl Gateway {
         self.send_to_orders(OrderMessage::Retired(InstrumentRow::retired(&terms).collect()));
     }
 
-    fn deliver_instruments(&self, terms: Buffer<InstrumentRow>) {
+    fn deliver_instruments(&self, terms: Buffer<InstrumentRow>, quote_assets: Vec<(u32, String)>) {
+        self.send_to_orders(OrderMessage::QuoteAssets(quote_assets));
         let instruments = terms.iter().map(|row| (row.into(), row.phase.into())).collect();
         self.retire_instruments(terms);
         self.send_to_orders(OrderMessage::Instruments(instruments));

@@ -13,7 +13,7 @@ use simulator::guest::Guest;
 use simulator::host::Host as _;
 use simulator::world::controlled::ControlledWorld;
 use simulator_fix::gateways::Gateways;
-use simulator_fix::history::{instruments, retired};
+use simulator_fix::history::{instruments, quote_assets, retired};
 use simulator_fix::process::Process;
 use simulator_fix::tcp::End;
 use std::any::Any;
@@ -130,6 +130,7 @@ impl FixGateways {
 
     fn deliver_instruments(&self, gateway: usize) -> PyResult<()> {
         self.retire_instruments(gateway)?;
+        self.send_to(gateway, self.with(|_, venue| quote_assets(venue.world.committed().engine()))?)?;
         self.send_to(gateway, self.with(|_, venue| instruments(venue.world.committed().engine()))?)
     }
 

@@ -28,6 +28,14 @@ pub fn funds() -> Vec<Vector> {
             correlation_id: 99, proof: &HASH, user: BANK, subject: owners_subject::OwnersSubject::Funds, owner: DESK,
             generation: 1, revision: 4,
         }),
+        vector!(account_name_codec::AccountName, AccountNameEncoder, AccountNameDecoder, { name_digest: &HASH }),
+        vector!(to_account_name_codec::ToAccountName, ToAccountNameEncoder, ToAccountNameDecoder, {
+            name_digest: &HASH,
+        }),
+        vector!(known_busts_codec::KnownBusts, KnownBustsEncoder, KnownBustsDecoder, { busted_qty: 40 }),
+        vector!(name_account_codec::NameAccount, NameAccountEncoder, NameAccountDecoder, {
+            owner: DESK, name_digest: &HASH,
+        }),
         vector!(define_asset_codec::DefineAsset, DefineAssetEncoder, DefineAssetDecoder, { asset: BTC, decimals: 8 }),
         instrument_vector!(
             define_funded_instrument_codec::DefineFundedInstrument, DefineFundedInstrumentEncoder,

@@ -84,10 +84,11 @@ impl TransferChecker {
         }
     }
 
-    /// Checks the response to a transfer, and posts the transfer if it is new and accepted.
+    /// Checks the response to a transfer, and posts it as `resolved` if it is new and accepted.
     pub fn executed(
         &mut self,
         transfer: &Transfer,
+        resolved: TransferAction,
         response: &Event,
         terms: &Terms,
         ledger: &mut Ledger,
@@ -114,7 +115,11 @@ impl TransferChecker {
             Ok(1..) | Err(InvalidSource | TransferGap | TransferNumberReused | TransferTooOld) => Ok(0),
             _ => {
                 self.sources.entry(name).or_default().decided.push((request, response));
-                return if response.is_ok() { self.post((name, number), request, terms, ledger) } else { Ok(()) };
+                return if response.is_ok() {
+                    self.post((name, number), resolved.into(), terms, ledger)
+                } else {
+                    Ok(())
+                };
             }
         };
         (response == expected).then_some(()).ok_or_else(|| {

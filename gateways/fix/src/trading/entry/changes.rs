@@ -3,6 +3,7 @@
 
 use super::CommandEncoder;
 use super::hubs::acting_firm;
+use crate::trading::account::{Account, allows_account, is_name};
 use crate::trading::instruments::{Instrument, Instruments, symbol_of};
 use crate::trading::mismatch;
 use crate::trading::order_fields::*;
@@ -28,7 +29,15 @@ pub(super) fn needs_order(message: &Message, orders: &Orders) -> bool {
 /// the account of a cancel.
 pub(super) fn account_matches(message: &Message, orders: &Orders) -> bool {
     let order = || order_ref_of(message, orders).ok().and_then(|named| live_order(&named, orders));
-    message.get(ACCOUNT).is_none() || order().is_some_and(|order| account_of(message).ok() == Some(order.account))
+    message.get(ACCOUNT).is_none() || order().is_some_and(|order| allows_account(message, order, orders))
+}
+
+/// Returns true if a request and its live target order have different names in Account (1).
+pub(super) fn has_other_account_name(message: &Message, orders: &Orders) -> bool {
+    message.get(ACCOUNT).filter(|text| is_name(text)).is_some_and(|name| {
+        let order = order_ref_of(message, orders).ok().and_then(|named| live_order(&named, orders));
+        order.and_then(|order| orders.echo_of(order).get(ACCOUNT)).is_some_and(|other| other != name && is_name(other))
+    })
 }
 
 impl CommandEncoder {
@@ -70,14 +79,33 @@ impl CommandEncoder {
             expected: expected_terms_of(message, ord_type, &attributes)?,
             ..ExtendedReplace::of(named)
         };
+        replace.expected.account = self.expected_account(message, &named, orders)?.map(i64::from).into();
+        self.extensions.known_busts = Some(0);
         let order = needs_order(message, orders).then(|| live_order(&named, orders)).flatten();
         if let Some(order) = order.filter(|order| order.instrument == instrument.id) {
             check_original_terms(&mut replace, &attributes, order)?;
             // The engine counts busted trades as filled; OrderQty (38) does not include them.
             lots = lots.saturating_add(order.busted);
+            self.extensions.known_busts = Some(order.busted);
         }
         replace.quantity = Some(lots).into();
         self.write_change(Command::ReplaceExtended(replace), &named, id, message, next_in, orders)
+    }
+
+    /// Returns the account that a replace expects. The engine resolves a name unless the order is known to have it: an
+    /// order that predates [`engine::logic::EXTENSIONS`] may have another number than its name has now.
+    fn expected_account(
+        &mut self,
+        message: &Message,
+        named: &OrderRef,
+        orders: &Orders,
+    ) -> Result<Option<u32>, RequestError> {
+        let Some(account) = Account::of(message)? else { return Ok(None) };
+        match live_order(named, orders).and_then(|order| Some((account.is_name_of(order, orders)?, order))) {
+            Some((true, order)) => Ok(Some(order.account)),
+            Some((false, _)) => Err(RequestError::Invalid(RejectReason::TermsMismatch, mismatch::ACCOUNT_CHANGED)),
+            None => Ok(Some(self.state_account(account))),
+        }
     }
 
     /// Writes the command in the form that the node executes, followed by the request's ids.
@@ -173,7 +201,7 @@ fn price_of(
     }
 }
 
-/// Returns the terms that a replace states and cannot change. Those that it omits stay as they are.
+/// Returns the terms other than the account that a replace states and cannot change. Those that it omits are kept.
 fn expected_terms_of(
     message: &Message,
     ord_type: OrdType,
@@ -183,7 +211,7 @@ fn expected_terms_of(
     Ok(ExpectedTerms {
         display_quantity: attributes.display_quantity,
         expire_time_ns: attributes.expire_time_ns,
-        account: has(ACCOUNT).then_some(i64::from(account_of(message)?)).into(),
+        account: Optional::NONE,
         self_trade_group: has(SELF_TRADE_GROUP).then_some(i64::from(attributes.self_trade_group)).into(),
         ord_type: Some(ord_type),
         time_in_force: (has(TIME_IN_FORCE) || message.get(ORD_TYPE) == Some(LIMIT_ON_CLOSE))

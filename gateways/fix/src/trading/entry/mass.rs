@@ -1,6 +1,7 @@
 //! Mass cancels and mass status requests, and the filters that select their orders.
 
 use super::CommandEncoder;
+use crate::trading::account::Account;
 use crate::trading::client_id::ClientOrderId;
 use crate::trading::instruments::{Instruments, symbol_of};
 use crate::trading::order_fields::*;
@@ -16,6 +17,7 @@ const MASS_STATUS_MAX: usize = 10_000;
 
 const OTHER_FIRMS: &str =
     "the request selects orders of another OnBehalfOfCompID (115); filter by Account (1), or cancel each order";
+const SHARED_NUMBER: &str = "another Account (1) with live orders has the same account number; cancel each order";
 
 impl CommandEncoder {
     pub(super) fn mass_cancel(
@@ -36,27 +38,42 @@ impl CommandEncoder {
             b"7" => None,
             _ => return rejected("MassCancelRequestType (530) must be 1 or 7"),
         };
-        let (side, account) = (side_filter_of(message)?, account_filter_of(message)?);
-        if account == Some(u32::MAX) {
+        let mut cancel = MassCancel { instrument, side: side_filter_of(message)?, account: None };
+        if let Some(account) = Account::of(message)? {
+            cancel.account = Some(self.cancelled_account(account, &cancel, orders)?);
+        }
+        if cancel.account == Some(u32::MAX) {
             // The command encodes "all accounts" as this value.
             return rejected("a mass cancel cannot select Account (1) 4294967295");
         }
-        let cancel = MassCancel { instrument, side, account };
         // The engine does not know which OnBehalfOfCompID (115) an order was sent for, so it cannot select by that.
         if let Some(firm) = message.get(ON_BEHALF_OF_COMP_ID)
             && orders.live().any(|order| matches_filter(&cancel, order) && orders.firm_of(order) != Some(firm))
         {
             return rejected(OTHER_FIRMS);
         }
-        if account_name(message).is_some()
-            && orders
-                .live()
-                .any(|order| matches_filter(&cancel, order) && has_other_account_name(message, order, orders))
-        {
-            return rejected("another Account (1) with live orders has the same account number; cancel each order");
-        }
         self.write(&Command::MassCancel(cancel), next_in, &[(CL_ORD_ID, id), (MASS_CANCEL_REQUEST_TYPE, kind)]);
         Ok(())
+    }
+
+    /// Returns the account filter of a mass cancel. The live orders determine the number of a name, because those that
+    /// predate [`engine::logic::EXTENSIONS`] may share one.
+    fn cancelled_account(
+        &mut self,
+        account: Account,
+        filter: &MassCancel,
+        orders: &Orders,
+    ) -> Result<u32, RequestError> {
+        let Some(name) = account.name else { return Ok(account.number) };
+        let selected = || orders.live().filter(|order| matches_filter(filter, order));
+        let is_own = |order| account.is_name_of(order, orders);
+        let is_exact = |number: &u32| selected().all(|order| is_own(order) != Some(order.account != *number));
+        let number = match selected().find(|order| is_own(order) == Some(true)) {
+            Some(order) => Some(order.account).filter(is_exact),
+            None if is_exact(&account.number) => Some(self.state_account(account)),
+            None => name.candidates().into_iter().find(|number| selected().all(|order| order.account != *number)),
+        };
+        number.ok_or(RequestError::Invalid(RejectReason::UnknownCommand, SHARED_NUMBER))
     }
 
     /// Requests the status of each selected live order.
@@ -68,15 +85,16 @@ impl CommandEncoder {
         instruments: &Instruments,
         send: &mut impl FnMut(&[u8]),
     ) {
-        let filter = match status_filter_of(message, instruments) {
-            Ok(filter) => filter,
+        let filters = status_filter_of(message, instruments).and_then(|filter| Ok((filter, Account::of(message)?)));
+        let (filter, account) = match filters {
+            Ok(filters) => filters,
             Err(error) => return send(self.responder.reject_request(message, &error, next_in)),
         };
         let firm = message.get(ON_BEHALF_OF_COMP_ID);
         let is_selected = |order: &&Order| {
             filter.is_some_and(|filter| matches_filter(&filter, order))
                 && (firm.is_none() || orders.firm_of(order) == firm)
-                && !has_other_account_name(message, order, orders)
+                && account.is_none_or(|account| account.has(order, orders))
         };
         let count = orders.live().filter(is_selected).count();
         if count > MASS_STATUS_MAX {
@@ -108,21 +126,7 @@ fn side_filter_of(message: &Message) -> Result<OptionalSide, RequestError> {
     }
 }
 
-/// Returns Account (1) unless it is a number.
-pub(super) fn account_name<'a>(message: &Message<'a>) -> Option<&'a [u8]> {
-    message.get(ACCOUNT).filter(|text| numeric_account(text).is_none())
-}
-
-/// Returns true if the request and the order name different accounts, whose numbers may collide.
-fn has_other_account_name(message: &Message, order: &Order, orders: &Orders) -> bool {
-    account_name(message).is_some_and(|name| orders.echo_of(order).get(ACCOUNT).is_some_and(|other| other != name))
-}
-
-fn account_filter_of(message: &Message) -> Result<Option<u32>, RequestError> {
-    message.get(ACCOUNT).map(|_| account_of(message)).transpose()
-}
-
-/// Returns the filter of Symbol (55), Side (54) and Account (1); None for an unknown symbol, which selects nothing.
+/// Returns the filter of Symbol (55) and Side (54); None for an unknown symbol, which selects nothing.
 fn status_filter_of(message: &Message, instruments: &Instruments) -> Result<Option<MassCancel>, RequestError> {
     let symbol = match message.get(MASS_STATUS_REQ_TYPE) {
         Some(b"1") => Some(symbol_of(message).ok_or(RequestError::Missing(SYMBOL))?),
@@ -130,7 +134,7 @@ fn status_filter_of(message: &Message, instruments: &Instruments) -> Result<Opti
         _ => return Err(RequestError::Invalid(RejectReason::UnknownCommand, "MassStatusReqType (585) must be 1 or 7")),
     };
     let instrument = symbol.map(|symbol| instruments.find(symbol).map(|instrument| instrument.id));
-    let (side, account) = (side_filter_of(message)?, account_filter_of(message)?);
+    let (side, account) = (side_filter_of(message)?, None);
     Ok((instrument != Some(None)).then_some(MassCancel { instrument: instrument.flatten(), side, account }))
 }
 

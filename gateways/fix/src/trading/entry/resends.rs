@@ -4,9 +4,10 @@ use super::changes::{live_order, order_ref_of};
 use super::hubs::acting_firm;
 use super::{CommandEncoder, STATUS_REQUEST_TAGS};
 use crate::session::CLOCK_SKEW_NS_MAX;
+use crate::trading::account::allows_account;
 use crate::trading::client_id::ClientOrderId;
 use crate::trading::instruments::{Instruments, symbol, symbol_of};
-use crate::trading::order_fields::{account_of, echoable, increments_of, side_of};
+use crate::trading::order_fields::{echoable, increments_of, side_of};
 use crate::trading::order_tags::*;
 use crate::trading::orders::{IdUse, Order, Orders};
 use crate::wire::message::Message;
@@ -87,7 +88,7 @@ fn already_received<'a>(message: &Message<'a>, orders: &'a Orders, instruments: 
     // that nothing trades twice.
     let is_copy = |earlier: &IdUse| {
         !earlier.is_before_reset
-            || has_same_terms(message, earlier, instruments)
+            || has_same_terms(message, earlier, orders, instruments)
                 && (earlier.outlived_reset || may_have_existed(message, earlier.origin.time_ns))
     };
     let mut copied = orders.assignments(acting_firm(message, orders), id).filter(is_copy);
@@ -135,7 +136,7 @@ fn is_same_replace(message: &Message, earlier: &IdUse, orders: &Orders, instrume
     let (Ok(order_ref), order) = (order_ref_of(message, orders), earlier.order) else { return false };
     let is_repeated = || {
         orders.is_replace(earlier)
-            && has_same_terms(message, earlier, instruments)
+            && has_same_terms(message, earlier, orders, instruments)
             && may_have_existed(message, earlier.origin.time_ns)
     };
     order.is_replaced
@@ -145,13 +146,13 @@ fn is_same_replace(message: &Message, earlier: &IdUse, orders: &Orders, instrume
 }
 
 /// Compares symbol, side, account, quantity and price with those of the earlier request.
-fn has_same_terms(message: &Message, earlier: &IdUse, instruments: &Instruments) -> bool {
+fn has_same_terms(message: &Message, earlier: &IdUse, orders: &Orders, instruments: &Instruments) -> bool {
     let IdUse { order, origin, .. } = earlier;
     let Some(instrument) = instruments.get(order.instrument) else { return true };
     let price_tag = if message.get(PRICE).is_some() { PRICE } else { STOP_PX };
     symbol_of(message) == Some(symbol(instrument))
         && side_of(message).is_ok_and(|side| side as u8 == order.side)
-        && (message.get(ACCOUNT).is_none() || account_of(message) == Ok(order.account))
+        && allows_account(message, order, orders)
         && increments_of(message, ORDER_QTY, instrument.lot_size) == Ok(Some(origin.quantity))
         && (origin.price.is_none() || increments_of(message, price_tag, instrument.tick_size) == Ok(origin.price.get()))
 }

@@ -2,6 +2,7 @@
 
 use super::tracking::rejected_order;
 use super::{CANCELS, MissingData, REPLACES, ReportGenerator};
+use crate::trading::account::decode_for;
 use crate::trading::cancel_reject::{CancelReject, Target};
 use crate::trading::commands::predates_schema_6;
 use crate::trading::echo::Echo;
@@ -13,7 +14,6 @@ use crate::trading::{mismatch, reasons};
 use crate::wire::fields::field;
 use crate::wire::tags::HEARTBEAT;
 use crate::wire::write::Body;
-use engine::LOGIC_VERSION;
 use engine::event::RejectReason;
 use engine::rows::EventRow;
 use messages::{mass_cancel_codec, new_order_codec, new_order_extended_codec};
@@ -101,7 +101,8 @@ impl ReportGenerator {
                 (reason, reasons::reject_text(reason)),
             )
         } else {
-            let (target, command) = (Target::of(fix_fields, orders), engine::decode(command, LOGIC_VERSION).ok());
+            let target = Target::of(fix_fields, orders);
+            let command = decode_for(command, target.order, orders);
             (target, mismatch::explain(reason, command.as_ref(), target.order))
         };
         let reject = CancelReject {
