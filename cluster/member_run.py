@@ -8,6 +8,7 @@ from contextlib import ExitStack
 from typing import Any
 
 from seriatim._common.closeable import Closeable
+from seriatim._common.deltas import with_changes
 from seriatim._common.log import Log
 from seriatim._core.member import Member
 from seriatim._core.tls import ServerCertificate
@@ -72,6 +73,7 @@ class MemberRun(Closeable):
         self.status: dict[str, Any] = {}
         """The last status that was reported."""
         self._counters: list[Counter] = []
+        self._sealed_entries: dict[bytes, bytes] = {}
         self._cluster_id = cluster.cluster_id
         with preventing_truncation(config.journal), ExitStack() as stack:
             self.writer = stack.enter_context(open_member_writer(config))
@@ -152,7 +154,7 @@ class MemberRun(Closeable):
             self._tls = tls
 
     def set_users(
-        self, config: NodeConfig, rules: tuple[set[bytes], ...], revision: int, timeout_ms: int, salt: str
+        self, config: NodeConfig, rules: tuple[bytes, ...], revision: int, timeout_ms: int, salt: str
     ) -> None:
         """Accept the users in `config` and the `node_rules` of this revision. Wait up to the timeout.
 
@@ -167,8 +169,10 @@ class MemberRun(Closeable):
         return self._reports.enforced_revision
 
     def sealed_settings(self) -> SealedSettings:
-        """The settings after the last executed command."""
-        return SealedSettings(*self._native.settings())
+        """The settings after the last executed command. Only one thread may call it at a time."""
+        revision, changes, removed_users = self._native.take_setting_changes()
+        self._sealed_entries = with_changes(self._sealed_entries, {it: each or None for it, each in changes.items()})
+        return SealedSettings(revision, self._sealed_entries, removed_users)
 
     def propose(self, revision: int, sealed_changes: dict[bytes, bytes]) -> None:
         """Propose a change of the settings at `revision`. The next revision shows whether it was committed."""

@@ -28,7 +28,7 @@ class PeerAddresses:
         self.cluster, self._node_id = cluster, node_id
         self._watch = ClusterFileWatch(cluster, node_id)
         self._store = SettingsStore(cluster.node(node_id).journal)
-        self.settings: Callable[[], Settings] = self._store.read
+        self.settings: Callable[[], Settings] = self._store.read_core
         self.removed_ids: list[int] = []
         self.file = "", _edits_at_start(cluster, node_id)
         """The text of the cluster file, once it has been read again, and its edits."""
@@ -86,7 +86,7 @@ class PeerAddresses:
 
 def current_cluster(cluster: ClusterConfig, node_id: int) -> ClusterConfig:
     """The settings with which a node starts: its file may be an old copy, or read-only. Raises ConfigError."""
-    held = nodes_of(SettingsStore(cluster.node(node_id).journal).read())
+    held = nodes_of(SettingsStore(cluster.node(node_id).journal).read_core())
     edits = _edits_at_start(cluster, node_id)
     with suppress(ConfigError, KeyError):
         return with_nodes(cluster, edits.listed | {node_id: edits.effective(held)[node_id]})

@@ -32,7 +32,7 @@ def local_tls(cluster: ClusterConfig, nodes: Sequence[MemberConfig | StandbyConf
             f"this needs a member's key, such as {cluster.members[0].key}, and none can be read; run it on a member's "
             "machine, as that member's user, or name the operator's key with --key-file"
         )
-    stored = [nodes_of(SettingsStore(node.journal).read()) for node in owners] if owners[1:] else []
+    stored = [nodes_of(SettingsStore(node.journal).read_core()) for node in owners] if owners[1:] else []
     removed = {node_id for held in stored for node_id, entry in held.items() if entry["kind"] == REMOVED}
     own = min(owners, key=lambda node: node.id in removed)  # an outdated file may still list one
     return tls_context(own.certificate, own.key, cluster.ca, is_server=False)

@@ -88,13 +88,14 @@ class LedgerReplica(RecordingReplica):
 
     def fix_sessions(self, user: str, *, is_gateway: bool) -> np.ndarray:
         """The FIX sessions that the user may log on to, as a FIX_SESSION array."""
-        rows = self.gateway_sessions(user, is_gateway=is_gateway)
-        return rows[rows["name"].astype("S3") == b"FIX"][list(FIX_SESSION.names or ())].astype(FIX_SESSION)
+        rows = self.gateway_sessions(user, b"FIX", is_gateway=is_gateway)
+        return rows[list(FIX_SESSION.names or ())].astype(FIX_SESSION)
 
-    def gateway_sessions(self, user: str, *, is_gateway: bool) -> np.ndarray:
-        """The FIX and HTTP sessions that the user may log on to, as a GATEWAY_SESSION array."""
+    def gateway_sessions(self, user: str, prefixes: bytes = b"", *, is_gateway: bool) -> np.ndarray:
+        """The response to a `GatewaySessionsRequest`, as a GATEWAY_SESSION array."""
         assert self.ledger is not None, "a recorder rebuilds a missing ledger before it serves"
-        return np.frombuffer(self.ledger.gateway_sessions(self._native, native_name(user), is_gateway), GATEWAY_SESSION)
+        rows = self.ledger.gateway_sessions(self._native, native_name(user), is_gateway, prefixes)
+        return np.frombuffer(rows, GATEWAY_SESSION)
 
     def has_other_ledger_than(self, other: Self) -> bool:
         """True if both replicas have a ledger, and these differ by more than the releases that derived them."""

@@ -87,7 +87,7 @@ class Recorder(LogBuilder[Endpoints]):
         self._link.attempt(lambda endpoints: endpoints.set_users(config), None)
 
     def _follow_cluster_users(self) -> None:
-        if self._has_settings and (settings := self._store.read()).revision != self._cluster_settings.revision:
+        if self._has_settings and (settings := self._store.read_core()).revision != self._cluster_settings.revision:
             self._cluster_settings = settings
             self._set_users()
 
@@ -156,7 +156,7 @@ class Recorder(LogBuilder[Endpoints]):
             self._recording, self._follower, output, self._committer, lambda: self._is_stale, statements
         )
         self._has_settings = self._is_member_journal or (self._reader.meta.was_backup and self._store.folder.exists())
-        self._cluster_settings = self._store.read() if self._has_settings else Settings()
+        self._cluster_settings = self._store.read_core() if self._has_settings else Settings()
         config = self._with_cluster_users()
         self._opener = EndpointOpener(config, cluster_id, context, self._certificate)
 

@@ -86,6 +86,7 @@ __all__ = [
     "FollowRequest",
     "FundsChunk",
     "FundsRequest",
+    "GatewaySessionsRequest",
     "GrantSessions",
     "Heartbeat",
     "Indicative",
@@ -3562,6 +3563,27 @@ class StatementRequest(Message, schema=SCHEMA, template_id=190, block_length=152
         self._build(correlation_id, from_seq, from_index, entries_max, proof, user, on_behalf_of, tenant)
 
 
+class GatewaySessionsRequest(Message, schema=SCHEMA, template_id=195, block_length=61):
+    """Requests some of the FIX and HTTP sessions that the user may log on to. Sent in response to the replay service's Challenge."""
+
+    __slots__ = ()
+
+    correlation_id = Field(UINT64, at=0, id=10018)  # Chosen by the client and echoed in the response.
+    proof = Field(Bytes(32), at=8, id=10023)  # as in FollowRequest
+    # Name in the venue's user list; empty for the holder of the venue key.
+    user = Field(Text(16, "ascii"), at=40, id=553)
+    crc = Field(UINT32, at=56, id=10004)  # of the rows that the client has
+    # hold the response briefly if its rows have that checksum
+    awaits_change = Field(Enumeration(Boolean, UINT8), at=60, id=10680)
+    # of the sessions' keys, separated by line feeds; a key is name, NUL, owner, NUL
+    prefixes = VarBytes(UINT16, id=10681)
+
+    def __init__(
+        self, *, correlation_id: int, proof: bytes, user: str, crc: int, awaits_change: Boolean, prefixes: bytes
+    ) -> None:
+        self._build(correlation_id, proof, user, crc, awaits_change, prefixes)
+
+
 TEMPLATES: Mapping[int, type[Message]] = {
     Command.TEMPLATE_ID: Command,
     Sequenced.TEMPLATE_ID: Sequenced,
@@ -3697,6 +3719,7 @@ TEMPLATES: Mapping[int, type[Message]] = {
     KnownBusts.TEMPLATE_ID: KnownBusts,
     NameAccount.TEMPLATE_ID: NameAccount,
     StatementRequest.TEMPLATE_ID: StatementRequest,
+    GatewaySessionsRequest.TEMPLATE_ID: GatewaySessionsRequest,
 }
 
 

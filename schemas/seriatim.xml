@@ -776,6 +776,15 @@
         <field name="proof" id="10023" type="Sha256" description="as in FollowRequest"/>
         <field name="user" id="553" type="UserName"/>
     </sbe:message>
+    <sbe:message name="GatewaySessionsRequest" id="195" sinceVersion="8"
+                 description="Requests some of the FIX and HTTP sessions that the user may log on to. Sent in response to the replay service's Challenge.">
+        <field name="correlationId" id="10018" type="CorrelationId"/>
+        <field name="proof" id="10023" type="Sha256" description="as in FollowRequest"/>
+        <field name="user" id="553" type="UserName"/>
+        <field name="crc" id="10004" type="Crc32c" description="of the rows that the client has"/>
+        <field name="awaitsChange" id="10680" type="Boolean" description="hold the response briefly if its rows have that checksum"/>
+        <data name="prefixes" id="10681" type="varDataEncoding" description="of the sessions' keys, separated by line feeds; a key is name, NUL, owner, NUL"/>
+    </sbe:message>
     <sbe:message name="CheckpointRequest" id="115" sinceVersion="6"
                  description="Requests a session's checkpoint. Sent in response to the replay service's Challenge.">
         <field name="correlationId" id="10018" type="CorrelationId"/>

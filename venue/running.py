@@ -3,7 +3,6 @@
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from operator import attrgetter
 from pathlib import Path
 from typing import Any
 
@@ -16,7 +15,7 @@ from seriatim.cluster.settings.options import DEFAULTS
 from seriatim.cluster.settings.store import SettingsStore, venue_store
 from seriatim.cluster.settings.table import Settings
 from seriatim.config import ClientConfig
-from seriatim.errors import ConfigError, OperationIncomplete, SeriatimError
+from seriatim.errors import ConfigError, NoAnswer, OperationIncomplete, SeriatimError
 from seriatim.metrics.counters import node_counts
 from seriatim.venue.components import STOP_TIMEOUT_S
 from seriatim.venue.file import VENUE_FILE, CommandLookup, VenueFile, read_venue_file
@@ -64,7 +63,11 @@ class RunningVenue(VenueProcesses):
         """Apply the venue file at a start, once the nodes run. Raises ConfigError or a client's error."""
         if self.supervised.cluster and self.venue.exists:
             self.supervised.cluster.leader()
-            self.sync.start_access()
+            try:
+                self.sync.start_access()
+            except NoAnswer:  # a busy leader may step down while it decrypts thousands of new entries
+                self.supervised.cluster.leader()
+                self.sync.start_access()
         self.sync.set_listing()
         self.watch.start()
 
@@ -84,9 +87,11 @@ class RunningVenue(VenueProcesses):
     def _open_sync(self, file: Declared) -> FileSync:
         store, cluster = venue_store(self.supervised.folder), self.supervised.cluster
         if cluster is None:
-            return FileSync(NodeLog(self._operator, self.supervised.journal, store), store, VENUE_FILE, file)
+            return FileSync(
+                NodeLog(self._operator, self.supervised.journal, store), store, VENUE_FILE, file, store.read
+            )
         venue_log = ClusterLog(self._operator, lambda: cluster.leader().journal, lambda: ClusterAccess(cluster.config))
-        return FileSync(venue_log, store, VENUE_FILE, file)
+        return FileSync(venue_log, store, VENUE_FILE, file, self._local_settings)
 
     def _declared(self, venue: VenueFile) -> Declared:
         """The entries of the kinds that no other file has."""
@@ -98,14 +103,16 @@ class RunningVenue(VenueProcesses):
     def _read_declared(self) -> Declared:
         return self._declared(read_venue_file(self.supervised.folder, self.command_named))
 
+    def _local_settings(self) -> Settings:
+        return max(self._stores or [self.sync.store], key=lambda store: store.read_core().revision).read()
+
     def _local_state(self) -> tuple[Settings, int]:
         drivers = [aeron_dir for _, aeron_dir in self._members()] or [self.supervised.aeron_dir]
-        settings = max((store.read() for store in self._stores or [self.sync.store]), key=attrgetter("revision"))
-        return settings, max(node_counts(aeron_dir).get("listing seq", -1) for aeron_dir in drivers)
+        return self._local_settings(), max(node_counts(aeron_dir).get("listing seq", -1) for aeron_dir in drivers)
 
     def _catch_up(self) -> None:
         """Apply the file once `cluster upgrade` has given the log its settings."""
-        if not self.sync.is_held and self._local_state()[0].revision:
+        if not self.sync.is_held and self._local_settings().revision:
             self.sync.start_access()
 
     def _operator(self) -> ClientConfig:
@@ -169,7 +176,7 @@ class RunningVenue(VenueProcesses):
             node.delete_unused_keys(self.files.paths["users"])
 
     def _read_checked(self) -> tuple[VenueFile, SettingsFiles]:
-        folder, aeron_dir, settings = self.supervised.folder, self.supervised.aeron_dir, self._local_state()[0]
+        folder, aeron_dir, settings = self.supervised.folder, self.supervised.aeron_dir, self._local_settings()
         venue = read_venue_file(folder, self.command_named)
         files = settings_files(folder, venue, self.users_file, aeron_dir, is_host=self.files.is_host)
         if venue.exists != self.venue.exists or files.paths != self.files.paths:

@@ -7,16 +7,19 @@ last accepted, so that a process can restart while the venue file is invalid.
 import os
 import re
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
 import tomli_w
 
+from seriatim._common.deltas import DerivedTable
 from seriatim._common.log import Log
 from seriatim._common.text_files import read_text
-from seriatim._common.validation import read_toml
+from seriatim._common.validation import read_toml, typed_tables
 from seriatim._reload.apply import write_files
+from seriatim._reload.change import GATEWAY_TABLES
 from seriatim.auth.keys import read_key, write_key
 from seriatim.auth.users import check_users, read_users
 from seriatim.cluster.admin.init import CLUSTER_FILE, OPERATOR_KEY_FILE
@@ -54,8 +57,27 @@ class SettingsFiles:
     def write(self, adjust: Callable[[str, Mapping[str, Any]], Mapping[str, Any]] = lambda _, table: table) -> None:
         """Replace the generated files. `adjust` gets the purpose and the table of each."""
         for purpose, (table, comment) in self.generated.items():
-            text = HEADER + tomli_w.dumps(adjust(purpose, table)) + comment
+            text = _text_of(purpose, adjust(purpose, table)) + comment
             _write_candidate(self.paths[purpose], text).replace(self.paths[purpose])
+
+
+def _credential_text(name: str, typed: tuple[Any, ...]) -> str:
+    table, parent, *_ = typed
+    return tomli_w.dumps({parent: {name: table}})
+
+
+_texts = {
+    (purpose, is_checked): DerivedTable(_credential_text) for purpose in GATEWAY_TABLES for is_checked in (False, True)
+}
+
+
+def _text_of(purpose: str, table: Mapping[str, Any], *, is_checked: bool = True) -> str:
+    """The text of a generated file, or of its candidate. Only changed credentials are encoded again."""
+    if purpose in GATEWAY_TABLES and table.get(parent := GATEWAY_TABLES[purpose][0]):
+        with suppress(ConfigError):  # the gateway's reader reports it
+            texts = _texts[purpose, is_checked](typed_tables(table, parent, parent)).values()
+            return "\n".join([HEADER + tomli_w.dumps({it: each for it, each in table.items() if it != parent}), *texts])
+    return HEADER + tomli_w.dumps(table)
 
 
 def plain_files(directory: Path) -> SettingsFiles:
@@ -130,7 +152,7 @@ def settings_files(
         path = directory / f"{GENERATED_PREFIX}.{purpose}.toml"
         comment = _supersession(directory, venue.embedded.get(name, {})) if purpose == "http" else ""
         files.paths[purpose], files.generated[purpose] = path, (table, comment)
-        candidate = _write_candidate(path, HEADER + tomli_w.dumps(table))
+        candidate = _write_candidate(path, _text_of(purpose, table, is_checked=False))
         try:
             files.configs[purpose] = read(candidate)
         except ConfigError as error:

@@ -41,7 +41,7 @@ def _add(
     file: Path, access: ClusterAccess, peer: str, signing: tuple[Path | None, Path | None], segment_bytes: int
 ) -> StandbyConfig:
     cluster = access.cluster
-    stored = (node_id for node in cluster.nodes for node_id in nodes_of(SettingsStore(node.journal).read()))
+    stored = (node_id for node in cluster.nodes for node_id in nodes_of(SettingsStore(node.journal).read_core()))
     last_id = max(FIRST_STANDBY_ID - 1, *listed_nodes(cluster), *access.held, *stored)
     folder = file.absolute().parent
     split_address(peer, "the standby's address")

@@ -22,7 +22,7 @@ def new_identity(cluster: ClusterConfig, node_id: int, ca_key: Path | None, cert
         more_names = [SERVER_NAME] if cluster.require_tls else []
         return issued_elsewhere(cluster.cluster_id, node_id, read_pem(cluster.ca).decode(), certificate, *more_names)
     if ca_key is None:
-        stored = (SettingsStore(node.journal).read() for node in cluster.nodes)
+        stored = (SettingsStore(node.journal).read_core() for node in cluster.nodes)
         if authority := authority_of(max(stored, key=lambda settings: settings.revision)):
             request = new_request()
             return Identity(authority.sign_node(cluster.cluster_id, node_id, request.pem), request.key)

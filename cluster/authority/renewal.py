@@ -39,7 +39,10 @@ RELOAD_RETRY_S = 15.0
 def renew_before_start(cluster: ClusterConfig, node_id: int, operator_key: bytes) -> bool:
     """Update the files of a node that has been stopped. Return True if they have changed. Raises ConfigError."""
     own = cluster.node(node_id)
-    tls, authority = TlsContext(own.certificate, own.key, cluster.ca), authority_of(SettingsStore(own.journal).read())
+    tls, authority = (
+        TlsContext(own.certificate, own.key, cluster.ca),
+        authority_of(SettingsStore(own.journal).read_core()),
+    )
     try:
         is_changed = authority is not None and update_files(cluster, node_id, tls, authority, int(time.time()))
     except OSError:  # the duty tries again, and logs it

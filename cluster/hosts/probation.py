@@ -61,7 +61,7 @@ class Probation:
         note, now_ns = self._store.load(PROBATION_NOTE), time.time_ns()
         if note is None or now_ns > note.get("until_ns", now_ns):
             return False
-        return len(self._cluster.nodes) == 1 and len(nodes_of(self._store.read())) <= 1
+        return len(self._cluster.nodes) == 1 and len(nodes_of(self._store.read_core())) <= 1
 
     def _error(self, calls: str) -> ConfigError:
         return second_venue_error(calls, f"delete {self._store.folder / PROBATION_NOTE}.json")

@@ -56,7 +56,7 @@ class Logons:
 
     def _entry(self, user: str) -> Fields:
         """The stored settings come first, so that an operator also gets the status of a hung member."""
-        stored, revision = self._store.read(), self._status().get("settings_revision", 0)
+        stored, revision = self._store.read_core(), self._status().get("settings_revision", 0)
         if stored.revision >= max(1, revision):
             return stored.entries.get(f"user/{user}", {"keys": []})
         entry = relay(self._parent, USER_CALL, Call({"user": user, "revision": revision}, SERVICE), START_TIMEOUT_S)

@@ -211,7 +211,7 @@ class PeerServer:
         """Return the certificate's owner. Raises PeerError if it is not in the cluster file."""
         listed = self._latest["names"]
         if not any(name in listed for name in names):
-            for node_id in (held := nodes_of(self._store.read())):
+            for node_id in (held := nodes_of(self._store.read_core())):
                 if certificate_name(self._cluster_id, node_id) in names and (removal := removal_text(held, node_id)):
                     raise NodeRemoved(removal)
             raise PeerError("its certificate does not belong to a member of this cluster")

@@ -6,13 +6,13 @@ A member serves them over its peer port. For a single node they run in the calle
 from collections.abc import Callable
 from typing import Any
 
-from seriatim.cluster.settings.differences import kind_of
 from seriatim.cluster.settings.held import ACCESS_KINDS, differences, held_entries, rows
 from seriatim.cluster.settings.proposal import Outcome, Proposal
 from seriatim.cluster.settings.table import Changes, Plan, Settings
 
 POSITIONS = "listing seq", "executed seq"
 """The leader's counters that tell how far a journal must be read."""
+ACCESS_REVISIONS = tuple(f"{part}/{kind}/" for part in ("revision", "listing") for kind in ACCESS_KINDS)
 
 Update = Callable[[Plan], Settings]
 """Commits a plan atomically, and returns the newest settings."""
@@ -46,8 +46,8 @@ def _show(update: Update) -> dict[str, Any]:
 
 def _listing_revisions(update: Update, *, changes: Changes) -> dict[str, Any]:
     def of_listing(entries: Any) -> Changes:
-        revisions = (name for name in entries if kind_of(name) in ("revision", "listing"))
-        return {name: entries[name] for name in revisions if name.split("/")[1] not in ACCESS_KINDS}
+        revisions = (name for name in entries if name.startswith(("revision/", "listing/")))
+        return {name: entries[name] for name in revisions if not name.startswith(ACCESS_REVISIONS)}
 
     return {"entries": of_listing(update(lambda _: of_listing(changes)).entries)}
 

@@ -1,6 +1,6 @@
 """Reads the users, API keys, FIX clients and options of the settings as the planner's entries."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from seriatim.auth._credentials import KINDS
@@ -35,16 +35,36 @@ def held_entry(settings: Settings, name: str) -> Version:
 
 def held_entries(settings: Settings, kinds: Sequence[str] = ACCESS_KINDS) -> dict[str, Version]:
     """The entries of these kinds, including the removed ones."""
-    names = (name.replace("removed", "user", 1) if kind_of(name) == "removed" else name for name in settings.entries)
-    return {name: held_entry(settings, name) for name in names if kind_of(name) in kinds}
+    removed = [f"user/{name}" for name in settings.section("removed")] if "user" in kinds else []
+    return held_among(settings, [*(name for kind in kinds for name in settings.of_kind(kind)), *removed])
+
+
+def held_among(settings: Settings, names: Iterable[str]) -> dict[str, Version]:
+    """Those of these entries that the log has or has had."""
+
+    def is_known(name: str) -> bool:
+        return name in settings.entries or (
+            kind_of(name) == "user" and name.replace("user", "removed", 1) in settings.entries
+        )
+
+    return {name: held_entry(settings, name) for name in filter(is_known, names)}
 
 
 def differences(
     file: Mapping[str, Value], settings: Settings, kinds: Sequence[str], omitted: Sequence[str] = ()
 ) -> list[Difference]:
     """Compare the settings with a file that is meant to have all entries of these `kinds`, and lacks the `omitted`."""
-    file = {name: value for name, value in file.items() if name not in omitted}
-    log = held_entries(settings, [*{*kinds, *map(kind_of, file)}])
+    values = {
+        name: each
+        for kind in GATEWAY_KINDS
+        if kind in kinds
+        for name, each in gateways.values_of(settings, kind).items()
+    }
+    unlisted = {name: Version(each) for name, each in values.items() if name not in file}
+    file = {it: each for it, each in file.items() if (each != values.get(it) or LOCAL in each) and it not in omitted}
+    log = (
+        unlisted | held_entries(settings, [it for it in kinds if it not in GATEWAY_KINDS]) | held_among(settings, file)
+    )
     for name in {OPERATOR_ENTRY, FIRST_KEY_ENTRY}.difference(file):
         log.pop(name, None)
     for name, value in file.items():

@@ -2,8 +2,10 @@
 
 import threading
 import time
+from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from typing import Any
 
 from seriatim._common.closeable import Closeable
@@ -13,6 +15,7 @@ from seriatim.cluster.peer_service.calls import Call, Caller, Handler, is_member
 from seriatim.cluster.peer_service.protocol import Fields, PeerError
 from seriatim.cluster.peer_service.service import PeerService
 from seriatim.cluster.peer_service.source import Source, Stopped
+from seriatim.cluster.settings.sealing import key_id
 from seriatim.cluster.settings.store import SettingsStore
 from seriatim.cluster.settings.table import SETTINGS_LOGIC_VERSION, Plan, Settings, SettingsNotHeld
 from seriatim.cluster.status import local_tls
@@ -23,6 +26,8 @@ CONNECT_TIMEOUT_S = 1.0
 CALL_TIMEOUT_S = 5.0
 UPDATE_TIMEOUT_S = 15.0
 RETRY_S = 0.1
+RECENT_MAX = 3
+"""Former revisions that are kept, so that a peer which has one of them gets only the changes."""
 
 Duty = Callable[[Settings], None]
 
@@ -36,6 +41,7 @@ class SettingsKeeper(Closeable):
         self.service, self.node_id = service, node_id
         self.store = SettingsStore(service.cluster.node(node_id).journal)
         self.current = self.store.read()
+        self._recent = deque[Settings](maxlen=RECENT_MAX)
         self.problem = ""
         """Set while the current settings are only in memory."""
         self.stopping = threading.Event()
@@ -66,6 +72,7 @@ class SettingsKeeper(Closeable):
         """Make these the `current` settings, unless they are older. Raises OSError if they are only in memory."""
         with self._changed:
             if settings.revision > self.current.revision:
+                self._recent.append(self.current)
                 self.current = settings
                 self._changed.notify_all()
             if self.current.revision != self.store.read().revision:
@@ -123,6 +130,14 @@ class SettingsKeeper(Closeable):
         except Stopped:
             raise PeerError("this node is stopping") from None
 
+    def response(self, settings: Settings, call: Call) -> Fields:
+        """The settings for a peer: their changes since the revision that it has `known`, or else all of them."""
+        with self._changed:
+            bases = [
+                each for each in (settings, self.current, *self._recent) if _identity(each) == call.fields.get("known")
+            ]
+        return settings.since(bases[0]) if bases else settings.as_json()
+
     def close(self) -> None:
         """End the duties."""
         self.stopping.set()
@@ -135,10 +150,11 @@ class SettingsKeeper(Closeable):
     def _update(self, plan: Plan) -> Settings:
         if not (leader := self.service.status.get("leader")):
             raise PeerError("there is no leader")
-        before = Settings(**self.call(leader, "change settings", revision=0, changes={}))
+        change = partial(self.call, leader, "change settings")
+        before = _request(change, self.current, revision=0, changes={})
         if not (changes := before.differing(plan(before))):
             return before
-        after = Settings(**self.call(leader, "change settings", revision=before.revision, changes=changes))
+        after = _request(change, before, revision=before.revision, changes=changes)
         if after.differing(changes):
             raise PeerError("the leader has not committed it")
         return after
@@ -179,7 +195,7 @@ class SettingsKeeper(Closeable):
                     self._sources[node_id] = self._connect(node_id)
                 source, revision = self._sources[node_id], self.current.revision
                 if not _has_nothing_after(source.status(), revision):  # unlike a call, this does not wake the member
-                    self.publish(Settings(**source.call("settings", after=revision)))
+                    self.publish(_request(partial(source.call, "settings"), self.current, after=revision))
             except (PeerError, NoAnswer):
                 if source := self._sources.pop(node_id, None):
                     source.close()
@@ -187,11 +203,24 @@ class SettingsKeeper(Closeable):
 
     def _serve_settings(self, call: Call) -> Fields:
         settings = self.current
-        return settings.as_json() if settings.revision > call.fields["after"] else {}
+        return self.response(settings, call) if settings.revision > call.fields["after"] else {}
 
     def _store_key(self, call: Call) -> Fields:
         self.store.add_key(call.fields["key"])
         return {}
+
+
+def _identity(settings: Settings) -> list[object]:
+    """A recovered cluster may use a revision again, but has another key."""
+    return [settings.revision, key_id(settings.key)]
+
+
+def _request(call: Callable[..., Fields], known: Settings, **fields: Any) -> Settings:
+    """Call a handler that returns a `SettingsKeeper.response`."""
+    response = call(known=_identity(known), **fields)
+    if "changes" not in response:
+        return Settings(**response)
+    return known if response["revision"] == known.revision else known.changed(**response)
 
 
 def _has_nothing_after(status: Fields, revision: int) -> bool:

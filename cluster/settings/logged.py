@@ -8,6 +8,7 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from contextlib import suppress
 
+from seriatim._common.deltas import changes_between
 from seriatim.cluster.authority.state import authority_of
 from seriatim.cluster.member_run import MemberRun
 from seriatim.cluster.peer_service.calls import Call, Handler, is_member
@@ -25,6 +26,7 @@ SETTINGS_BYTES_MAX = RESPONSE_BYTES_MAX // 2
 """Size beyond which no entry is added. Settings travel in one message, which must keep room for revocations."""
 TOTAL_BYTES_MAX, REVOCATION_BYTES = RESPONSE_BYTES_MAX - (1 << 19), 2 << 20
 """The limit that includes revisions and places, and the part of it that no addition may take."""
+UNCOUNTED = "revision/", "reach/"
 
 
 class LoggedSettings:
@@ -40,6 +42,8 @@ class LoggedSettings:
         self._run: MemberRun | None = None
         self._sealed = SealedSettings(0, {}, [])
         self._installed = self._enforced = Settings()
+        self._measured = Settings(), 0, 0
+        """The last settings that were checked, with their size without and with the `UNCOUNTED`."""
         self._changed = threading.Condition()
         keeper.service.handlers["change settings"] = Handler(self._change, is_member)
         keeper.add_duty("put the settings into the log", self._adopt)
@@ -101,9 +105,9 @@ class LoggedSettings:
         if not before.revision:
             raise PeerError(f"member {self._keeper.node_id} has not put the settings into the log; see its log")
         if changes and call.fields["revision"] == before.revision:
-            self._check(before, before.changed(changes))
+            self._check(before, changes)
             self._propose(before.revision, self._seal(before, changes))
-        return self._enforced.as_json()
+        return self._keeper.response(self._enforced, call)
 
     def _seal(self, before: Settings, changes: Changes) -> dict[bytes, bytes]:
         """A new authority comes with a new key, or a removed host could read it from any later copy of the journal."""
@@ -115,11 +119,17 @@ class LoggedSettings:
         self._distribute(cipher.key, self._keeper.service.status["voters"])
         return cipher.seal_all(after.entries, self._sealed)
 
-    def _check(self, before: Settings, after: Settings) -> None:
-        counted = {name: value for name, value in after.entries.items() if not name.startswith(("revision/", "reach/"))}
-        is_growing = any(not name.startswith(("revoked/", "removed/")) for name in counted.keys() - before.entries)
-        is_full = is_growing and len(json.dumps(counted)) > SETTINGS_BYTES_MAX
-        if is_full or len(json.dumps(after.entries)) > TOTAL_BYTES_MAX - REVOCATION_BYTES * is_growing:
+    def _check(self, before: Settings, changes: Changes) -> None:
+        after, (measured, counted, total) = before.changed(changes), self._measured
+        changed = changes_between(measured.entries, after.entries)
+        for sign, entries in ((-1, measured.entries), (1, after.entries)):
+            part = {name: entries[name] for name in changed if name in entries}
+            counted += sign * _size({name: value for name, value in part.items() if not name.startswith(UNCOUNTED)})
+            total += sign * _size(part)
+        self._measured = after, counted, total
+        added = (name for name in changes if name in after.entries and name not in before.entries)
+        is_growing = any(not name.startswith((*UNCOUNTED, "revoked/", "removed/")) for name in added)
+        if (is_growing and counted > SETTINGS_BYTES_MAX) or total > TOTAL_BYTES_MAX - REVOCATION_BYTES * is_growing:
             raise ConfigError(f"the cluster's settings would exceed {SETTINGS_BYTES_MAX >> 20} MiB; remove unused ones")
         for check in self.checks:
             check(after)
@@ -159,3 +169,8 @@ class LoggedSettings:
             elif 2 * (stored := stored + 1) > len(voters):
                 return
         raise PeerError(f"no majority has stored their key: {'; '.join(errors)}")
+
+
+def _size(entries: Changes) -> int:
+    """The bytes that these entries add to a table in JSON."""
+    return len(json.dumps(entries)) if entries else 0

@@ -9,7 +9,7 @@ from typing import Any, NamedTuple, Self
 from seriatim.cluster.settings.differences import LOCAL, kind_of, public, reasons, title
 from seriatim.cluster.settings.gateways import entries as gateways
 from seriatim.cluster.settings.gateways.local import LocalCredentials
-from seriatim.cluster.settings.held import GATEWAY_KINDS, OPERATOR_ENTRY, held_entries, held_entry
+from seriatim.cluster.settings.held import GATEWAY_KINDS, OPERATOR_ENTRY, held_among, held_entry
 from seriatim.cluster.settings.planner import (
     ABSENT,
     APPLY,
@@ -67,6 +67,8 @@ class Proposal:
     """Set for a gateway's own file."""
     protected: Collection[str] = ()
     """The revocations that this file may not make."""
+    refusal: str = ""
+    """The reason for which the leader has refused the whole change. The file's new names then wait."""
 
     @classmethod
     def from_json(cls, fields: Mapping[str, Any]) -> Self:
@@ -111,7 +113,7 @@ class Proposal:
 
     def _log(self, settings: Settings, local: LocalCredentials) -> Log:
         names = *self.entries, *(self.baseline.names if self.baseline else ())
-        log = local.seen_in(held_entries(settings, [*{*map(kind_of, names)}]), settings)
+        log = local.seen_in(held_among(settings, dict.fromkeys(names)), settings)
         for name, value in self.entries.items():
             if self.baseline and kind_of(name) == "option" and name not in log:  # only an edit puts it into the log
                 log[name] = self.baseline.applied.get(name) or Version(value if self.baseline.is_first else {})
@@ -158,6 +160,10 @@ class Proposal:
             return dict.fromkeys(widened, WIDENED)
         if undone := [name for name, value in writes.items() if self._undoes_rotation(settings, name, value)]:
             return dict.fromkeys(undone, RETIRING)
+        if self.refusal and (
+            added := [it for it, each in writes.items() if each is not None and it not in settings.entries]
+        ):
+            return dict.fromkeys(added, Objection("pending", self.refusal))
         shared = {name: value for name, value in writes.items() if name not in local}
         errors = *_user_errors(settings, writes), *_duplicate_keys(settings, shared, writes)
         return {name: Objection("invalid", reason) for name, reason in errors}
@@ -235,7 +241,7 @@ def _user_errors(settings: Settings, writes: Writes) -> Iterator[tuple[str, str]
 
 def _duplicate_keys(settings: Settings, shared: Writes, writes: Writes) -> Iterator[tuple[str, str]]:
     wanted = {value[SECRETS][0]: name for name, value in shared.items() if value and kind_of(name) == "api-key"}
-    keys = {f"api-key/{name}": each["fingerprints"] for name, each in settings.section("api-key").items()}
+    keys = {name: each.fingerprints for name, each in gateways.holders(settings, wanted).items()}
     keys |= {name: value[SECRETS] if value else [] for name, value in writes.items() if kind_of(name) == "api-key"}
     for other, fingerprints in keys.items():
         for name in {wanted.get(each, other) for each in fingerprints} - {other}:

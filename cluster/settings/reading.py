@@ -1,12 +1,14 @@
 """The steps of one reading of a file, in an order that is safe at every crash."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Container, Mapping
 from dataclasses import replace
 
 from seriatim._common.log import Log
-from seriatim.cluster.settings.planner import Baseline, Objection, Value
+from seriatim.cluster.settings.planner import SECRETS, Baseline, Objection, Value
 from seriatim.cluster.settings.proposal import Outcome, Proposal
+from seriatim.cluster.settings.settled import settled_entries
 from seriatim.cluster.settings.store import SettingsStore
+from seriatim.cluster.settings.table import Settings
 from seriatim.errors import ConfigError
 
 log = Log("seriatim.settings")
@@ -44,8 +46,12 @@ class StoredBaseline:
             entries, author, self.current, secrets or {}, is_start, [] if is_start else self.current.dropped
         )
 
-    def commit(self, proposal: Proposal, propose: Propose) -> dict[str, Objection]:
-        """Apply a file, and return the edits that were left. Raises the errors of `propose`."""
+    def commit(self, proposal: Proposal, propose: Propose, known: Settings | None = None) -> dict[str, Objection]:
+        """Apply a file, and return the edits that were left. Entries that are settled in the `known` settings are not
+        sent. Raises the errors of `propose`.
+        """
+        if settled := settled_entries(proposal, known) if known else {}:
+            proposal = _without(proposal, settled)
         trial = propose(proposal, True)
         before, unconfirmed = self.current, dict(self.current.unconfirmed)
         for name, value in proposal.entries.items():
@@ -57,5 +63,13 @@ class StoredBaseline:
         except ConfigError:
             self.set(before)
             raise
-        self.set(outcome.baseline)
+        self.set(replace(outcome.baseline, applied=settled | outcome.baseline.applied))
         return outcome.objections
+
+
+def _without(proposal: Proposal, names: Container[str]) -> Proposal:
+    entries = {name: value for name, value in proposal.entries.items() if name not in names}
+    used = {each for value in entries.values() for each in value.get(SECRETS, ())}
+    secrets = {each: proposal.secrets[each] for each in used if each in proposal.secrets}
+    baseline = proposal.baseline and proposal.baseline.only(lambda name: name not in names)
+    return replace(proposal, entries=entries, baseline=baseline, secrets=secrets)

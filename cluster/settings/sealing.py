@@ -7,6 +7,7 @@ import os
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
+from seriatim._common.deltas import changes_between
 from seriatim._core.settings import decrypt, encrypt
 from seriatim.cluster.settings.table import Changes, Settings
 from seriatim.errors import ConfigError
@@ -59,7 +60,7 @@ class Cipher:
         self.key, self.key_id = key, key_id(key)
         self._name_key = hmac.digest(bytes.fromhex(key), b"names", "sha256")
         self._value_key = hmac.digest(bytes.fromhex(key), b"values", "sha256")
-        self._opened: dict[bytes, tuple[str, Any]] = {}
+        self._opened: tuple[Mapping[bytes, bytes], Settings] = {}, Settings(key=key)
 
     def seal(self, changes: Changes) -> dict[bytes, bytes]:
         """The changes in the form of the log."""
@@ -71,9 +72,13 @@ class Cipher:
 
     def open(self, sealed: SealedSettings) -> Settings:
         """Decrypt the settings. Raises ConfigError."""
-        values = ((name, value) for name, value in sealed.entries.items() if name != KEY_ENTRY)
-        self._opened = {value: self._opened.get(value) or self._open(name, value) for name, value in values}
-        return Settings(sealed.revision, dict(self._opened.values()), self.key)
+        (old, settings), changes = self._opened, Changes()
+        for logged_name, sealed_value in changes_between(old, sealed.entries).items():
+            if logged_name != KEY_ENTRY:
+                name, value = self._open(logged_name, sealed_value or old[logged_name])
+                changes[name] = value if sealed_value else None
+        self._opened = sealed.entries, settings.changed(changes, revision=sealed.revision)
+        return self._opened[1]
 
     def _seal(self, name: str, value: Any) -> tuple[bytes, bytes]:
         kind, digest = name.partition("/")[0], hmac.digest(self._name_key, name.encode(), "sha256")[:16]

@@ -8,12 +8,14 @@ from pathlib import Path
 from typing import Any
 
 from seriatim._common.atomic_files import SECRET, write_file
+from seriatim.cluster.settings.entry_lines import EntryLines, decode_core
 from seriatim.cluster.settings.sealing import key_id, keys_of
 from seriatim.cluster.settings.table import Changes, Settings
 from seriatim.errors import ConfigError
 from seriatim.journal.format.layout import sync_parent
 
 FORMAT_VERSION = 1
+HEAD = f'{{"format": {FORMAT_VERSION}, "value": '
 GENERATED_PREFIX = ".venue"
 """`seriatim up` writes the files with this prefix, beside the venue file."""
 
@@ -29,20 +31,46 @@ class SettingsStore:
     def __init__(self, journal: Path) -> None:
         self.folder = Path(f"{os.path.realpath(journal)}-settings")
         self._cached: tuple[object, Settings] = None, Settings()
+        self._codec = EntryLines()
+        self._written = self._core = self._cached
 
     def read(self) -> Settings:
         """The newest settings that have reached this machine. It costs a `stat` unless they have changed."""
         with suppress(OSError, TypeError):
-            status = self._path("current").stat()
-            if (identity := (status.st_ino, status.st_mtime_ns, status.st_size)) != self._cached[0]:
-                self._cached = identity, Settings(**self.load("current"))
+            if (identity := self._identity()) != self._cached[0]:
+                written = self._written
+                self._cached = written if identity == written[0] else (identity, self._read_current())
         return self._cached[1]
+
+    def read_core(self) -> Settings:
+        """Like `read`, but the entries about API keys and FIX clients, and all revisions of entries, may be missing."""
+        with suppress(OSError, TypeError):
+            if (identity := self._identity()) != self._core[0]:
+                self._core = identity, self._read_first_line()
+        return self._core[1]
 
     def write(self, settings: Settings) -> None:
         """Store the settings and their keys."""
-        for key in keys_of(settings):
+        for key in filter(None, keys_of(settings)):
             self.add_key(key)
-        self.save("current", settings.as_json())
+        self._write("current", self._codec.encode(settings))
+        self._written = self._identity(), settings
+
+    def _identity(self) -> object:
+        status = self._path("current").stat()
+        return status.st_ino, status.st_mtime_ns, status.st_size
+
+    def _read_first_line(self) -> Settings:
+        with suppress(ValueError, TypeError), self._path("current").open("rb") as file:
+            if (line := file.readline().decode()).startswith(HEAD) and line.endswith("\n"):
+                return decode_core(line.removeprefix(HEAD))
+        return Settings(**self.load("current"))
+
+    def _read_current(self) -> Settings:
+        with suppress(ValueError, TypeError):
+            if (text := self._path("current").read_bytes().decode()).startswith(HEAD) and text.endswith("}"):
+                return self._codec.decode(text[len(HEAD) : -1])
+        return Settings(**self.load("current"))
 
     def key(self, wanted_id: str) -> str | None:
         """The key with this id, if it is here."""
@@ -88,10 +116,13 @@ class SettingsStore:
 
     def save(self, name: str, value: Any) -> None:
         """Write a file that only this system account can read."""
+        self._write(name, json.dumps(value, check_circular=False))
+
+    def _write(self, name: str, value: str) -> None:
         if not self.folder.exists():
             self.folder.mkdir(0o700, exist_ok=True)
             sync_parent(self.folder)
-        write_file(self._path(name), json.dumps({"format": FORMAT_VERSION, "value": value}), SECRET)
+        write_file(self._path(name), f"{HEAD}{value}}}", SECRET)
 
     def delete(self, name: str) -> None:
         """Delete a file, if it exists."""

@@ -4,6 +4,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, Self
 
+from seriatim._common.deltas import changes_between, with_changes
 from seriatim.errors import OperationRefused
 
 SETTINGS_LOGIC_VERSION = 8
@@ -26,20 +27,39 @@ class Settings:
     entries: Mapping[str, Any] = field(default_factory=dict[str, Any], repr=False)
     key: str = field(default="", repr=False)
     """The key under which the log has them, in hex."""
+    _kinds: dict[str, Mapping[str, Any]] = field(
+        default_factory=dict[str, Mapping[str, Any]], init=False, repr=False, compare=False
+    )
+
+    def of_kind(self, kind: str) -> Mapping[str, Any]:
+        """The entries of one kind, by their full names. It stays the same object until one of them is `changed`."""
+        if kind not in self._kinds:
+            prefix = f"{kind}/"
+            self._kinds[kind] = {name: value for name, value in self.entries.items() if name.startswith(prefix)}
+        return self._kinds[kind]
 
     def section(self, kind: str) -> dict[str, Any]:
         """The entries of one kind, by the rest of their names."""
-        prefix = f"{kind}/"
-        return {name.removeprefix(prefix): value for name, value in self.entries.items() if name.startswith(prefix)}
+        start = len(kind) + 1
+        return {name[start:]: value for name, value in self.of_kind(kind).items()}
 
     def differing(self, changes: Changes) -> Changes:
         """Those of the changes that would have an effect."""
         return {name: value for name, value in changes.items() if self.entries.get(name) != value}
 
-    def changed(self, changes: Changes) -> Self:
-        """These settings after a change, with the same revision."""
-        entries = {**self.entries, **changes}
-        return replace(self, entries={name: value for name, value in entries.items() if value is not None})
+    def changed(self, changes: Changes, **fields: Any) -> Self:
+        """These settings after a change. Revision and key stay, unless `fields` has them."""
+        if not (changes or fields):
+            return self
+        after = replace(self, entries=with_changes(self.entries, changes) if changes else self.entries, **fields)
+        for kind, entries in self._kinds.copy().items():
+            own = Settings(0, changes).of_kind(kind)
+            after._kinds[kind] = with_changes(entries, own) if own else entries
+        return after
+
+    def since(self, base: Self) -> dict[str, Any]:
+        """The arguments of `changed` that turn `base` into these settings."""
+        return {"revision": self.revision, "changes": changes_between(base.entries, self.entries), "key": self.key}
 
     def as_json(self) -> dict[str, Any]:
         """The arguments of the constructor."""

@@ -5,6 +5,7 @@ from contextlib import contextmanager
 
 from seriatim.engine.accounts import NameAccount, candidates
 from seriatim.engine.events import Administered
+from seriatim.engine.reference import owner_names
 from seriatim.engine.state.engine_state import EngineState
 from seriatim.engine.state.limits import ACCOUNT_NAMES_GUARANTEED, ACCOUNT_NAMES_MAX
 from seriatim.engine.state.rejection import Rejection, check
@@ -50,8 +51,9 @@ def unless_rejected(state: EngineState) -> Iterator[None]:
 
 def name_account(state: EngineState, session: int, command: NameAccount) -> None:
     """Execute a decoded command, whose `name` is the hexadecimal digest."""
-    check(is_trader_name(command.owner), RejectReason.INVALID_OWNER)
-    state.emit(Administered(NAME_ACCOUNT, claim(state, command.owner, bytes.fromhex(command.name)), session))
+    owner = owner_names.existing(state, command.owner)
+    check(is_trader_name(owner), RejectReason.INVALID_OWNER)
+    state.emit(Administered(NAME_ACCOUNT, claim(state, owner, bytes.fromhex(command.name)), session))
 
 
 def _assignees(state: EngineState, number: int) -> set[str]:

@@ -10,8 +10,10 @@ from contextlib import suppress
 from dataclasses import replace
 from importlib.metadata import version
 from pathlib import Path
+from typing import Any
 
 from seriatim._common.closeable import Closeable
+from seriatim._common.deltas import DerivedTable
 from seriatim._common.log import Log
 from seriatim._common.throttled_log import ThrottledLog
 from seriatim._reload.apply import venue_processes
@@ -67,6 +69,10 @@ class CredentialFollower(Closeable):
         self._stopping, self._retry, self._attempted = threading.Event(), threading.Event(), threading.Event()
         self._thread = threading.Thread(target=self._run, name="seriatim-credentials", daemon=True)
         self._member, self._is_connected, self._pause_s = 0, False, RETRY_MIN_S
+        self._received: tuple[str, GatewayView] = "", self.view
+        """The last view from a member, with its token."""
+        self._has_whole_file = 0
+        """The member that has accepted a report of the whole file on the current connection, and takes partial ones."""
         self._link: Link | None = None
         self._peers: dict[int, str] = {}
         """The members' peer addresses in the last response, because the cluster file may lack some."""
@@ -144,7 +150,7 @@ class CredentialFollower(Closeable):
             self._thread.join(SYNC_TIMEOUT_S)
 
     def _tables(self, values: dict[str, Value]) -> dict[str, Value]:
-        return {} if self._is_generated else {name: public(value) for name, value in values.items()}
+        return {} if self._is_generated else dict(_public(values))
 
     def _is_reported(self) -> bool:
         return self._listed == self._notes.baseline and not self._notes.edited(self._tables(self._values))
@@ -165,24 +171,32 @@ class CredentialFollower(Closeable):
         timeout_s = CALL_TIMEOUT_S + NAME_TIMEOUT_S * (len(self._listed) + len(self.view.issued))
         return Source(cluster, member, logon, timeout_s, self._stopping, connect_timeout_s=CONNECT_TIMEOUT_S)
 
-    def _read_view(self, source: Source, listed: dict[str, str]) -> Fields:
-        edit = {"old": listed, "new": listed, "pins": {}, "restorable": [], "only_reads": True}
-        return source.call("gateway edit", gateway=self._description, is_trial=True, **edit) | {"objections": {}}
+    def _call(self, source: Source, name: str, **fields: Any) -> Fields:
+        token, known = self._received
+        response = source.call(name, gateway=self._description, known=token, **fields)
+        if "view_changes" in response:
+            response["view"] = known.completed(response["view_changes"])
+        if "token" in response:
+            self._received = response["token"], GatewayView(**response["view"])
+        return response
 
-    def _edit(self, source: Source, values: dict[str, Value], *, is_start: bool, is_trial: bool = False) -> Fields:
+    def _read_view(self, source: Source, listed: dict[str, str], *, is_whole: bool = True) -> Fields:
+        names = {"old": listed, "new": listed} if is_whole else {"old": {}, "new": {}, "listed": listed}
+        response = self._call(source, "gateway edit", pins={}, restorable=[], only_reads=True, is_trial=True, **names)
+        return response | {"objections": {}}
+
+    def _edit(
+        self, source: Source, values: dict[str, Value], *, is_start: bool, is_trial: bool = False, is_whole: bool = True
+    ) -> Fields:
         notes, listed, tables = self._notes, _fingerprints(values), self._tables(values)
         if self._is_generated:
-            return self._read_view(source, listed)
-        return source.call(
+            return self._read_view(source, listed, is_whole=is_whole)
+        return self._call(
+            source,
             "gateway edit",
-            gateway=self._description,
-            old=notes.baseline,
-            new=listed,
-            pins={name: pin for name, pin in notes.view.pins.items() if name in listed or name in notes.baseline},
+            **notes.edit(listed, tables, is_whole=is_whole),
+            **({} if is_whole else {"listed": listed}),
             restorable=[] if is_start else notes.dropped,
-            waiting=notes.waiting,
-            tables=tables,
-            old_tables=notes.edited(tables),
             place=self._place,
             is_start=is_start,
             is_trial=is_trial,
@@ -199,7 +213,9 @@ class CredentialFollower(Closeable):
         for member in self._members():
             try:
                 with self._connect(member, venue) as source:
-                    return self._edit(source, values, is_start=False, is_trial=is_trial)
+                    return self._edit(
+                        source, values, is_start=False, is_trial=is_trial, is_whole=member != self._has_whole_file
+                    )
             except ConfigError:
                 raise
             except SeriatimError:
@@ -229,7 +245,7 @@ class CredentialFollower(Closeable):
         """Follow a member until it fails, and return the reason."""
         try:
             with self._connect(member, self._venue) as source:
-                self._report(source)
+                self._report(source, member)
                 if self._pause_s == RETRY_MAX_S:
                     log.info("the cluster's API keys and FIX clients are fetched again", member=member)
                 self._member, self._is_connected, self._pause_s = member, True, RETRY_MIN_S
@@ -237,16 +253,16 @@ class CredentialFollower(Closeable):
                 self._close_link()
                 while True:
                     self._await_applied()
-                    self._poll(source)
+                    self._poll(source, member)
         except (SeriatimError, OSError) as error:
-            self._is_connected = False
+            self._is_connected, self._has_whole_file = False, 0
             return f"member {member}: {error}"
 
-    def _poll(self, source: Source) -> None:
+    def _poll(self, source: Source, member: int) -> None:
         listed, revision, differences = self._listed, self.view.revision, self.differences()
-        response = source.call(
+        response = self._call(
+            source,
             "gateway view",
-            gateway=self._description,
             listed=listed,
             after=revision,
             has_view=bool(revision) and self.view is self._notes.view and self._is_reported(),
@@ -264,13 +280,15 @@ class CredentialFollower(Closeable):
                 self._check_not_behind(response)
                 self._adopt(response)
         if not is_reported:
-            self._report(source)
+            self._report(source, member)
 
-    def _report(self, source: Source) -> None:
+    def _report(self, source: Source, member: int) -> None:
         with self._lock:
             try:
-                self._check_not_behind(response := self._edit(source, self._values, is_start=True))
+                response = self._edit(source, self._values, is_start=True, is_whole=member != self._has_whole_file)
+                self._check_not_behind(response)
                 self._advance(response)
+                self._has_whole_file = member if "token" in response and response["view"]["revision"] else 0
             except ConfigError as error:  # the next poll tries again
                 self._log.warning("the cluster has not accepted the edits of this gateway's file", error=str(error))
                 self._check_not_behind(response := self._read_view(source, self._listed))
@@ -331,6 +349,11 @@ class CredentialFollower(Closeable):
         if link is not None:
             with suppress(SeriatimError):
                 link.close()
+
+
+@DerivedTable
+def _public(_: str, value: Value) -> Value:
+    return public(value)
 
 
 def _fingerprints(values: dict[str, Value]) -> dict[str, str]:

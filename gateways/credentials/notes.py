@@ -2,7 +2,9 @@
 
 import os
 from pathlib import Path
+from typing import Any
 
+from seriatim._common.deltas import changes_between
 from seriatim._common.log import Log
 from seriatim.cluster.settings.gateways.view import GatewayView
 from seriatim.cluster.settings.planner import Value
@@ -32,7 +34,26 @@ class Notes:
 
     def edited(self, tables: dict[str, Value]) -> dict[str, Value]:
         """The reported tables from which these differ."""
-        return {name: old for name, old in self.tables.items() if tables.get(name, old) != old}
+        return {
+            name: old for name, old in self.tables.items() if (new := tables.get(name, old)) is not old and new != old
+        }
+
+    def edit(self, listed: dict[str, str], tables: dict[str, Value], *, is_whole: bool) -> dict[str, Any]:
+        """The fields of an `OwnFile`. Unless it `is_whole`, it lacks the names that are valid as they were reported."""
+        old, old_tables = self.baseline, self.edited(tables)
+        if not is_whole:
+            names = sorted({*changes_between(old, listed), *old_tables, *self.waiting, *self.view.refused.values()})
+            old, listed = ({name: each[name] for name in names if name in each} for each in (old, listed))
+            tables = {name: tables[name] for name in names if name in tables}
+        pins = {name: self.view.pins[name] for name in old | listed if name in self.view.pins}
+        return {
+            "old": old,
+            "new": listed,
+            "pins": pins,
+            "waiting": self.waiting,
+            "tables": tables,
+            "old_tables": old_tables,
+        }
 
     def advance(self, listed: dict[str, str], tables: dict[str, Value], waiting: list[str]) -> None:
         """Record that the cluster has the file's edits, except those that are `waiting`."""

@@ -1,9 +1,10 @@
 """Merges the clients in a gateway's file with those of its cluster."""
 
 from collections.abc import Iterable, Mapping
-from dataclasses import asdict, dataclass, replace
+from dataclasses import dataclass, replace
 from typing import Any
 
+from seriatim._common.deltas import DerivedTable
 from seriatim.auth._credentials import client_fingerprint, credential
 from seriatim.cluster.settings.gateways.entries import credential_value
 from seriatim.cluster.settings.gateways.view import GatewayView
@@ -13,6 +14,7 @@ from seriatim.gateways.fix.settings import Counterparty, FixConfig
 
 NOBODY = Counterparty(comp_id="NOBODY", disabled=True)
 """Keeps a gateway without clients from admitting everybody."""
+NO_CANCELS = {"cancel_on_disconnect": "", "keep_good_till": False, "keep_on_logout": False}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -28,13 +30,17 @@ def credential_of(comp_id: str, party: Counterparty | None, config: FixConfig) -
 
 def client_values(parties: Iterable[Counterparty], gateway_user: str) -> dict[str, Value]:
     """The planner's value of each client of a file. A disabled one without a password is a mere placeholder."""
-    return {
-        party.comp_id: credential_value(
-            client_fingerprint(party.comp_id, party.password.encode(), gateway_user), asdict(party)
-        )
-        for party in parties
-        if party.password or not party.disabled
-    }
+    return dict(_values({it.comp_id: (it, gateway_user) for it in parties if it.password or not it.disabled}))
+
+
+@DerivedTable
+def _values(comp_id: str, source: tuple[Counterparty, str]) -> Value:
+    party, gateway_user = source
+    return credential_value(client_fingerprint(comp_id, party.password.encode(), gateway_user), _fields(party))
+
+
+def _fields(party: Counterparty) -> dict[str, Any]:
+    return {name: getattr(party, name) for name in Counterparty.__slots__}
 
 
 def listed_clients(config: FixConfig) -> dict[str, Value]:
@@ -42,31 +48,31 @@ def listed_clients(config: FixConfig) -> dict[str, Value]:
     return client_values(config.counterparties, config.venue.user)
 
 
-def consistent(clients: Mapping[str, Mapping[str, Any]]) -> dict[str, dict[str, Any]]:
+def consistent(clients: Mapping[str, Mapping[str, Any]]) -> dict[str, Mapping[str, Any]]:
     """The fields of clients, without the settings that have no meaning together. They may come from several files."""
     copies = {name for name, fields in clients.items() if fields.get("read_only") or fields.get("drop_copy_of")}
-    result = {name: dict(fields) for name, fields in clients.items()}
-    for name, fields in result.items():
-        if not copies.isdisjoint(sources := fields.get("drop_copy_of", ())):
-            fields.update(drop_copy_of=[each for each in sources if each not in copies], read_only=True)
-        if name in copies or not fields.get("cancel_on_disconnect"):
-            fields.update(cancel_on_disconnect="", keep_good_till=False, keep_on_logout=False)
+    result = dict(clients)
+    for name, fields in clients.items():
+        if name in copies:
+            sources = [each for each in fields.get("drop_copy_of", ()) if each not in copies]
+            is_cut = len(sources) < len(fields.get("drop_copy_of", ()))
+            result[name] = {**fields, **NO_CANCELS, **({"drop_copy_of": sources, "read_only": True} if is_cut else {})}
+        elif (fields.get("keep_good_till") or fields.get("keep_on_logout")) and not fields.get("cancel_on_disconnect"):
+            result[name] = {**fields, **NO_CANCELS}
     return result
 
 
 def with_cluster_clients(config: FixConfig, view: GatewayView, *, is_closed: bool) -> FixConfig:
     """`config` with the clients to admit. The cluster's settings override the file, which can still disable one."""
-    clients, listed = {party.comp_id: asdict(party) for party in config.counterparties}, listed_clients(config)
+    own, listed = {party.comp_id: party for party in config.counterparties}, listed_clients(config)
     issued = {name: each for name, each in view.valid_issued().items() if name in listed or each["table"] is not None}
-    for name in listed.keys() - issued:
-        clients[name]["disabled"] |= view.refuses(name, listed[name][SECRETS][0])
-    for name, each in issued.items():
-        own = clients[name] if name in listed else {}
-        clients[name] = own | (each["table"] or {}) | {"comp_id": name, "password": each["secret"]}
-        clients[name] |= {"disabled": True} if own.get("disabled") else {}
-    parties = tuple(
-        (IssuedClient if it in issued else Counterparty)(**each) for it, each in consistent(clients).items()
-    )
+    refused = {
+        name for name in view.refused.values() if name in listed and view.refuses(name, listed[name][SECRETS][0])
+    }
+    parties = config.counterparties
+    if view.revision or issued or refused:
+        merged = _merged({name: (own.get(name), issued.get(name), name in refused) for name in own | issued})
+        parties = tuple(_parties({name: (each, name in issued) for name, each in consistent(merged).items()}).values())
     parties = parties or ((NOBODY,) if is_closed else ())
     return config if parties == config.counterparties else replace(config, counterparties=parties)
 
@@ -86,6 +92,20 @@ def client_owners(config: FixConfig, view: GatewayView) -> dict[str, ClientOwner
 def tenant_label(comp_id: str, venue_comp_id: str) -> str:
     """Return the label of a firm's tenant."""
     return f"FIX {comp_id}->{venue_comp_id}"
+
+
+@DerivedTable
+def _merged(comp_id: str, sources: tuple[Counterparty | None, dict[str, Any] | None, bool]) -> dict[str, Any]:
+    party, issued, is_refused = sources
+    own = _fields(party) if party and (party.password or not party.disabled or not issued) else {}
+    fields = own | (issued["table"] or {}) | {"comp_id": comp_id, "password": issued["secret"]} if issued else own
+    return fields | {"disabled": True} if own.get("disabled") or (is_refused and not issued) else fields
+
+
+@DerivedTable
+def _parties(_: str, source: tuple[Mapping[str, Any], bool]) -> Counterparty:
+    fields, is_issued = source
+    return (IssuedClient if is_issued else Counterparty)(**fields)
 
 
 def _fingerprint(party: Counterparty, config: FixConfig) -> str:

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import NamedTuple
 
 from seriatim._core.fix import Gateway
-from seriatim.client._named_sessions import GATEWAYS_TRAILER, WATCH_INTERVAL_S, GatewaySession
+from seriatim.client._named_sessions import WATCH_INTERVAL_S, GatewaySession
 from seriatim.errors import SeriatimError
 from seriatim.gateways.fix.session_list import SessionListQuery, parse_session_name
 from seriatim.gateways.fix.session_owners import SessionOwners
@@ -45,11 +45,14 @@ def sources_of(
 class DropCopies:
     """Keeps a query waiting at a recorder while a drop copy session is connected. It serves all of them."""
 
-    def __init__(self, gateway: Gateway, new_query: Callable[[bytes], SessionListQuery], owners: SessionOwners) -> None:
+    def __init__(
+        self, gateway: Gateway, new_query: Callable[[int | None], SessionListQuery], owners: SessionOwners
+    ) -> None:
         self._gateway, self._new_query, self._owners = gateway, new_query, owners
         self._comp_ids: dict[int, str] = {}
         self._query: SessionListQuery | None = None
-        self._next_query_at, self._trailer = 0.0, GATEWAYS_TRAILER
+        self._next_query_at = 0.0
+        self._checksum: int | None = None
         self._delivered: tuple[list[GatewaySession], FixConfig] | None = None
 
     @property
@@ -65,9 +68,9 @@ class DropCopies:
     def add(self, client: int, comp_id: str) -> None:
         """Serve a connection whose session is open."""
         self._comp_ids[client] = comp_id
-        if self._trailer != GATEWAYS_TRAILER:
+        if self._checksum is not None:
             self.close()  # the logon must not wait for a change
-        self._delivered, self._next_query_at, self._trailer = None, 0.0, GATEWAYS_TRAILER
+        self._delivered, self._next_query_at, self._checksum = None, 0.0, None
 
     def remove(self, client: int) -> None:
         """Stop serving a connection."""
@@ -83,7 +86,7 @@ class DropCopies:
             # Apply a reload at once: waiting for the next session list would skip an added source's first reports.
             self._deliver(self._delivered[0], config)
         if (now := time.monotonic()) >= self.next_query_at:
-            self._query, self._next_query_at = self._new_query(self._trailer), now + WATCH_INTERVAL_S
+            self._query, self._next_query_at = self._new_query(self._checksum), now + WATCH_INTERVAL_S
         if self._query is None:
             return
         try:
@@ -95,7 +98,7 @@ class DropCopies:
             return
         if sessions is None:
             return
-        self._trailer = self._query.watch_trailer
+        self._checksum = self._query.checksum
         self.close()
         if sessions and self._delivered != (sessions, config):
             self._deliver(sessions, config)

@@ -12,7 +12,7 @@ import math
 import os
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from concurrent import futures
 from contextlib import ExitStack, suppress
 from dataclasses import replace
@@ -32,7 +32,6 @@ from seriatim._transport.recorder_choice import prefer_recorder_of
 from seriatim._transport.recorder_connection import RecorderConnectionPool, recorder_channel
 from seriatim._transport.session_claim import Claim
 from seriatim.client._instruments import query_instruments
-from seriatim.client._named_sessions import GATEWAYS_TRAILER
 from seriatim.cluster.settings.gateways.view import GatewayView
 from seriatim.config import IPC, ClientConfig, check_settings
 from seriatim.engine.terms import as_listings
@@ -138,7 +137,7 @@ class FixGateway:
             self._metrics = GatewayMetrics(self._gateway, counts)
             self._lookup = InstrumentLookup(self._recorder_config, self._recorder_pool, self._deliver_instruments)
             self._queries = SessionQueries(self._recorder_config, self._recorder_pool, self._gateway)
-            self._drop_copies = DropCopies(self._gateway, self._query_sessions, self._owners)
+            self._drop_copies = DropCopies(self._gateway, partial(self._query_sessions, ()), self._owners)
             for name in sorted(unlisted_sources(self.config)):
                 log.warning("drop-copy-of names a client that is not listed; check the spelling", client=name)
             self.operations = Operations(
@@ -176,8 +175,8 @@ class FixGateway:
         is_local = venue.recorder is None and not venue.recorders and recorder_channel(venue)
         return replace(venue, recorder=IPC) if is_local else venue
 
-    def _query_sessions(self, trailer: bytes = GATEWAYS_TRAILER) -> SessionListQuery:
-        return SessionListQuery(self._recorder_config, self._recorder_pool, self._venue.reconnect_s, trailer)
+    def _query_sessions(self, prefixes: Collection[str] = (), checksum: int | None = None) -> SessionListQuery:
+        return SessionListQuery(self._recorder_config, self._recorder_pool, self._venue.reconnect_s, prefixes, checksum)
 
     def _add_dictionaries(self, texts: dict[str, str]) -> dict[str, int]:
         """Pass new dictionaries to the native loops, and return each client's dictionary index by CompID."""
@@ -209,7 +208,7 @@ class FixGateway:
         self._follower.reload(venue, listed_clients(config), partial(self._reload, config))
 
     def _reload(self, config: FixConfig, view: GatewayView) -> None:
-        check_new_drop_copies(self.config, self._merged(config, view))
+        check_new_drop_copies(self.config, merged := self._merged(config, view))
         dictionaries = self._add_dictionaries(read_dictionaries(config))
         if config.tls is not None:
             self._gateway.replace_tls(tls_pems(config.tls))
@@ -221,7 +220,7 @@ class FixGateway:
             self._queries.set_config(self._recorder_config)
             self._owners.close()
         self._view = self._follower.view
-        self._set_clients(self._merged(config, view))
+        self._set_clients(merged)
         self._list_clients(view)
         self.run(lambda: not self._revoked)  # a Logout must be in the log before the leader ends its logon
         if self.has_started:

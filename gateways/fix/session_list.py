@@ -1,6 +1,7 @@
-"""Queries a recorder for all FIX sessions, including disconnected sessions and those at other gateways."""
+"""Queries a recorder for FIX sessions, including disconnected sessions and those at other gateways."""
 
 import re
+from collections.abc import Collection
 from functools import lru_cache
 
 import numpy as np
@@ -10,15 +11,16 @@ from seriatim._transport.recorder_query import FINAL_REASONS, RecorderQuery
 from seriatim.client._named_sessions import (
     FIX_SESSION,
     GATEWAY_SESSION,
-    GATEWAYS_TRAILER,
     GatewaySession,
+    SessionsRequest,
+    checksum_of,
     decode_sessions,
-    watch_trailer,
+    prefix_pages,
 )
 from seriatim.config import ClientConfig
 from seriatim.gateways.fix.admission import BEGIN_STRING, SENDER_COMP_ID, TARGET_COMP_ID, Logon
 from seriatim.gateways.fix.settings import VERSIONS
-from seriatim.schemas import FixSessionsRequest, FollowEnd, FollowEnded
+from seriatim.schemas import FollowEnd, FollowEnded, GatewaySessionsRequest
 
 SUB_ID = re.compile(r"/(\d+)=((?:[^/]|//)+)", re.ASCII)
 ROW_TYPES = {row.itemsize: row for row in (FIX_SESSION, GATEWAY_SESSION)}
@@ -34,26 +36,32 @@ def parse_session_name(name: str, target: str) -> Logon | None:
     return logon if version in VERSIONS and logon.name == name else None
 
 
-class SessionListQuery:
-    """A non-blocking query for the FIX sessions that the gateway's user may log on to."""
+def client_prefixes(comp_id: str, target: str) -> list[str]:
+    """Return the prefixes that select a client's sessions, with any version, sub ids and user."""
+    return [f"{version}:{comp_id}->{target}" for version in VERSIONS]
 
-    def __init__(self, config: ClientConfig, pool: RecorderConnectionPool, timeout_s: float, trailer: bytes) -> None:
-        self._user = config.user
+
+class SessionListQuery:
+    """A non-blocking query for the FIX sessions that the gateway's user may log on to: all, or at least those with one
+    of the `prefixes`. With the `checksum` of an earlier query, it waits for the result to change.
+    """
+
+    def __init__(
+        self,
+        config: ClientConfig,
+        pool: RecorderConnectionPool,
+        timeout_s: float,
+        prefixes: Collection[str],
+        checksum: int | None,
+    ) -> None:
+        self._make = SessionsRequest(config.user, prefix_pages(prefixes or ["FIX"], 1)[0], checksum)
         self._rows, self._row_type = bytearray(), GATEWAY_SESSION
-        self._query = RecorderQuery(
-            config,
-            "the FIX sessions",
-            self._request,
-            timeout_s,
-            pool,
-            trailer=trailer,
-            is_current=trailer == GATEWAYS_TRAILER,
-        )
+        self._query = RecorderQuery(config, "the FIX sessions", self._request, timeout_s, pool, **self._make.options())
 
     @property
-    def watch_trailer(self) -> bytes:
-        """The trailer of a query that waits for this one's result to change."""
-        return watch_trailer(np.frombuffer(self._rows, self._row_type))
+    def checksum(self) -> int:
+        """The checksum of the result."""
+        return checksum_of(np.frombuffer(self._rows, self._row_type))
 
     def poll(self) -> list[GatewaySession] | None:
         """Return the sessions by ascending id, or None until they have arrived. Raises NoRecorder and FollowRefused."""
@@ -74,6 +82,6 @@ class SessionListQuery:
         """Disconnect from the recorder. Idempotent."""
         self._query.close()
 
-    def _request(self, correlation_id: int, proof: bytes) -> FixSessionsRequest:
+    def _request(self, correlation_id: int, proof: bytes) -> GatewaySessionsRequest:
         self._rows = bytearray()  # a new connection starts over
-        return FixSessionsRequest(correlation_id=correlation_id, proof=proof, user=self._user)
+        return self._make(correlation_id, proof)

@@ -2,14 +2,16 @@
 
 import os
 import re
+from collections import Counter
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Annotated, Any, BinaryIO
 
+from seriatim._common.deltas import DerivedTable
 from seriatim._common.numbers import UNITS_NS
 from seriatim._common.pickles import loads_older_pickles
-from seriatim._common.validation import Range, check_types, from_table, named_tables, read_toml
+from seriatim._common.validation import Range, check_types, from_table, read_toml, typed_tables
 from seriatim.auth.users import check_user_name
 from seriatim.config import IPC, ClientConfig, check_settings
 from seriatim.engine.state.limits import GRACE_MAX_NS
@@ -167,8 +169,8 @@ class FixConfig:
         check_market_source(self.market_channel, self.publishers)
         if not self.listen:
             raise ConfigError(f"listen is empty; name an address for clients, such as {LISTEN}")
-        names = [counterparty.comp_id for counterparty in self.counterparties]
-        if duplicate := next((name for name in names if names.count(name) > 1), None):
+        names = Counter(counterparty.comp_id for counterparty in self.counterparties)
+        if duplicate := next((name for name, count in names.items() if count > 1), None):
             raise ConfigError(f"two clients have the CompID {duplicate!r}")
         _check_drop_copies(self.counterparties)
         is_authenticated = bool(self.counterparties) and all(
@@ -182,7 +184,7 @@ class FixConfig:
 
 def _check_drop_copies(counterparties: tuple[Counterparty, ...]) -> None:
     copies = {party.comp_id for party in counterparties if not party.may_trade}
-    for party in counterparties:
+    for party in (each for each in counterparties if each.drop_copy_of):
         if invalid := [source for source in party.drop_copy_of if source in copies]:
             raise ConfigError(
                 f"client {party.comp_id!r}: drop-copy-of names {invalid[0]!r}, which is not a trading client. Remove "
@@ -220,12 +222,14 @@ def check_comp_id(name: str) -> None:
 
 def read_clients(path: Path, table: Mapping[str, Any]) -> list[Counterparty]:
     """Read the tables `[client.NAME]` of the file at `path`. Raises ConfigError."""
-    return [
-        from_table(
-            Counterparty, each, f"[client.{name}]", path.parent, comp_id=name, read_only=each.get("drop-copy-of") == []
-        )
-        for name, each in named_tables(table, "client")
-    ]
+    return [*_clients(typed_tables(table, "client", str(path.parent))).values()]
+
+
+@DerivedTable
+def _clients(name: str, typed: tuple[Any, ...]) -> Counterparty:
+    table, folder, *_ = typed
+    is_read_only = table.get("drop-copy-of") == []
+    return from_table(Counterparty, table, f"[client.{name}]", Path(folder), comp_id=name, read_only=is_read_only)
 
 
 def read_config(path: Path, aeron_dir: str) -> FixConfig:

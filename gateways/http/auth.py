@@ -4,6 +4,7 @@ import asyncio
 
 from starlette.requests import HTTPConnection
 
+from seriatim._common.deltas import changes_between
 from seriatim._core.http_server import Throttle
 from seriatim.auth._api_keys import IMPLIED_SCOPES
 from seriatim.gateways.http.cluster_keys import credential_of
@@ -84,11 +85,12 @@ class Authenticator:
 
     def replace_keys(self, keys: tuple[ApiKey, ...]) -> None:
         """Accept only these keys from now on."""
-        by_hash = {key.hash: key for key in keys}
-        for key_hash, caller in self._holders.items():
-            caller.update(by_hash.get(key_hash))
-        kept = {key_hash: caller for key_hash, caller in self._holders.items() if not caller.revoked.is_set()}
-        self._holders = {key.hash: kept.get(key.hash) or KeyHolder(key) for key in keys}
+        held = {key_hash: caller.key for key_hash, caller in self._holders.items()}
+        for key_hash, key in changes_between(held, {key.hash: key for key in keys}).items():
+            if caller := self._holders.pop(key_hash, None):
+                caller.update(key)
+            if key is not None:
+                self._holders[key_hash] = caller if caller and not caller.revoked.is_set() else KeyHolder(key)
         self._by_header.clear()
 
     def revoke_customer_key(self, key_hash: str) -> None:

@@ -44,6 +44,11 @@ class CancelOnDisconnect:
         self._countdown: asyncio.Task[None] | None = None
         self._tasks: set[asyncio.Task[None]] = set()
 
+    @property
+    def is_active(self) -> bool:
+        """True if the end of the logon may cancel orders."""
+        return self._grace_s is not None or bool(self._tasks)
+
     def resume(self, next_in: int, *, has_live_orders: bool) -> None:
         """Take over cancel-on-disconnect from the venue, once the session is loaded."""
         if next_in < ARMED:

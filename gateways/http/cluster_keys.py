@@ -4,6 +4,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Any
 
+from seriatim._common.deltas import DerivedTable
 from seriatim.auth._credentials import CUSTOMER_KEY, FINGERPRINT_BYTES, credential, key_fingerprint
 from seriatim.cluster.settings.gateways.entries import credential_value
 from seriatim.cluster.settings.gateways.view import GatewayView
@@ -30,7 +31,7 @@ def credential_of(key: ApiKey) -> bytes:
 
 def key_values(keys: Iterable[ApiKey]) -> dict[str, Value]:
     """The planner's value of each key of a file."""
-    return {key.name: credential_value(key_fingerprint(key.hash), _fields(key)) for key in keys}
+    return dict(_values({key.name: key for key in keys}))
 
 
 def _fields(key: ApiKey) -> dict[str, Any]:
@@ -41,16 +42,27 @@ def effective_keys(config: HttpConfig, view: GatewayView, *, is_cluster: bool) -
     """The keys to accept. The cluster's settings override the file."""
     if not is_cluster:
         return config.keys
-    own = {key.name: _fields(key) for key in config.keys}
-    issued = {
-        name: own.get(name, {}) | (each["table"] or {}) | {"name": name, "hash": each["secret"]}
-        for name, each in view.valid_issued().items()
-        if name in own or each["table"] is not None
-    }
-    hashes = {fields["hash"] for fields in issued.values()}
-    valid = {
-        name: own[name]
-        for name in own
-        if name in issued or not (view.refuses(name, key_fingerprint(own[name]["hash"])) or own[name]["hash"] in hashes)
-    }
-    return tuple(ClusterKey(**fields, tag_key=view.tag_key) for fields in (valid | issued).values())
+    own, tag_key = {key.name: key for key in config.keys}, view.tag_key
+    issued = {name: each for name, each in view.valid_issued().items() if name in own or each["table"] is not None}
+    hashes = {each["secret"] for each in issued.values()}
+    refused = {it for it in view.refused.values() if it in own and view.refuses(it, key_fingerprint(own[it].hash))}
+    valid = {name: key for name, key in own.items() if name in issued or not (name in refused or key.hash in hashes)}
+    names = (
+        *valid,
+        *sorted(name for name in issued if name not in valid),
+    )  # each gateway has the same first key of a user
+    return tuple(_cluster_keys({name: (own.get(name), issued.get(name), tag_key) for name in names}).values())
+
+
+@DerivedTable
+def _values(_: str, key: ApiKey) -> Value:
+    return credential_value(key_fingerprint(key.hash), _fields(key))
+
+
+@DerivedTable
+def _cluster_keys(name: str, sources: tuple[ApiKey | None, dict[str, Any] | None, str]) -> ClusterKey:
+    own, issued, tag_key = sources
+    fields = _fields(own) if own else {}
+    if issued:
+        fields |= (issued["table"] or {}) | {"name": name, "hash": issued["secret"]}
+    return ClusterKey(**fields, tag_key=tag_key)

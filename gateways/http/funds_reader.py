@@ -2,6 +2,7 @@
 
 import asyncio
 import time
+from collections import deque
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
@@ -12,6 +13,7 @@ from seriatim.client._funds import query_funds
 from seriatim.engine import Funds
 from seriatim.errors import FollowRefused
 from seriatim.gateways.http.errors import HttpError
+from seriatim.gateways.http.idle_cache import IdleCache
 from seriatim.gateways.http.shared_query import SharedQuery
 from seriatim.gateways.http.venue_link import VenueLink
 from seriatim.schemas import FollowEnd
@@ -36,13 +38,13 @@ class FundsReader:
 
     def __init__(self, venue: VenueLink) -> None:
         self._venue, self._threads = venue, ThreadPoolExecutor(THREADS, "seriatim-funds")
-        self._queries: dict[tuple[str, str], SharedQuery[_Response]] = {}
-        self._responses: dict[tuple[str, str], _Response] = {}
+        self._queries = IdleCache[tuple[str, str], tuple[SharedQuery[_Response], deque[_Response]]]()
+        """Each owner's query, with its last response."""
         self._paused_until = 0.0
 
     async def close(self) -> None:
         """End all queries."""
-        await asyncio.gather(*(query.close() for query in self._queries.values()))
+        await asyncio.gather(*(query.close() for query, _ in self._queries.values()))
         self._threads.shutdown()
 
     async def read(self, user: str = "", tenant: str = "") -> Funds | None:
@@ -52,15 +54,17 @@ class FundsReader:
         venue, key = self._venue, (user, tenant)
         if time.monotonic() < self._paused_until:
             return None
-        if key not in self._queries:
-            fetch, keep = partial(self._fetch, user, tenant), partial(self._responses.__setitem__, key)
-            self._queries[key] = SharedQuery(fetch, venue.recorder_pool, keep, venue.config, threads=self._threads)
+        if (entry := self._queries.get(key)) is None:
+            fetch, last = partial(self._fetch, user, tenant), deque[_Response](maxlen=1)
+            query = SharedQuery(fetch, venue.recorder_pool, last.append, venue.config, threads=self._threads)
+            entry = self._queries.put(key, (query, last))
+        query, last = entry
         try:
             async with asyncio.timeout(venue.config.timeout_s):  # other owners' queries may be waiting ahead
-                await self._queries[key].refresh(time.monotonic())
+                await query.refresh(time.monotonic())
         except TimeoutError:
             raise HttpError(503, "venue_away", "no recorder has the funds; try again", retry_after_s=1.0) from None
-        return self._responses[key].funds
+        return last[0].funds
 
     def _fetch(self, user: str, tenant: str, pool: RecorderConnectionPool, check: Callable[[], None]) -> _Response:
         config = self._venue.config

@@ -2,18 +2,20 @@
 
 import asyncio
 import functools
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Awaitable, Callable, Collection, Iterable
 from dataclasses import replace
 from typing import NamedTuple
 
+from seriatim._common.deltas import changes_between, with_changes
 from seriatim._common.log import Log
 from seriatim._reload.gateway_clients import GatewayClient, client_page
 from seriatim._transport.recorder_connection import RecorderConnectionPool
-from seriatim.client._named_sessions import GatewaySession, NamedSession, gateway_sessions, named_sessions
+from seriatim._transport.session_claim import NO_TAG
+from seriatim.client._named_sessions import GatewaySession, NamedSession, gateway_sessions, named_sessions, session_key
 from seriatim.config import ClientConfig
 from seriatim.errors import NoAnswer, SeriatimError
 from seriatim.gateways.credentials.lister import ClientOwner
-from seriatim.gateways.http.cluster_keys import ClusterKey
+from seriatim.gateways.http.cluster_keys import ClusterKey, credential_of
 from seriatim.gateways.http.key_sessions import (
     DIGEST_BYTES,
     PREFIX,
@@ -31,7 +33,7 @@ from seriatim.gateways.http.key_users import (
     with_deferred_users,
     with_recorded_users,
 )
-from seriatim.gateways.http.keys import ApiKey
+from seriatim.gateways.http.keys import ApiKey, Scope
 from seriatim.gateways.tenant_funds import STRANDED, tenant_funds
 
 log = Log("seriatim.http")
@@ -47,6 +49,13 @@ class Owner(NamedTuple):
     """The venue user; empty for the gateway's own."""
     session: str
     """The default session name. A key without a user may have kept a session with another name."""
+
+
+class ChangedKey(NamedTuple):
+    """The key of one name before and after a start or reload; None if there is none."""
+
+    old: ApiKey | None
+    new: ApiKey | None
 
 
 class KeyDirectory:
@@ -69,6 +78,14 @@ class KeyDirectory:
         """The session of each key without a user, by `default_name`."""
         self.keys: tuple[ApiKey, ...] = ()
         """The keys in effect. One whose change of user is deferred has its former user."""
+        self.changed: list[ChangedKey] = []
+        """The differences in `keys` that the last `load` or `reload` has made."""
+        self.credentials = {b""}
+        """The credential of each key, and the empty one."""
+        self._by_name: dict[str, ApiKey] = {}
+        self._by_user: dict[str, list[ApiKey]] = {}
+        self._changed_users: set[str] = set()
+        """The users whose keys have changed since the last `reassign`."""
         self._key_changes = KeyChanges()
 
     async def load(self, keys: tuple[ApiKey, ...], pool: RecorderConnectionPool) -> None:
@@ -76,15 +93,32 @@ class KeyDirectory:
         states = await asyncio.to_thread(gateway_sessions, self._config(), pool)
         if self._config().key:
             keys = with_recorded_users(keys, states, await asyncio.to_thread(named_sessions, self._config(), pool))
-        self.keys = keys
+        self._by_name, self.credentials = {}, {b""}  # an earlier attempt may have failed
+        self._adopt(keys)
         self._key_changes.add(self.keys)
-        await self.assign(states)
+        await self._assign(states, None)
         self._warn_of_possible_successors(states)
+
+    def _adopt(self, keys: tuple[ApiKey, ...]) -> None:
+        previous, by_user = self._by_name, dict[str, list[ApiKey]]()
+        for key in keys:
+            if key.user:
+                by_user.setdefault(key.user, []).append(key)
+        self.keys, self._by_name, self._by_user = keys, {key.name: key for key in keys}, by_user
+        self.changed = [
+            ChangedKey(previous.get(it), key) for it, key in changes_between(previous, self._by_name).items()
+        ]
+        self.credentials -= {credential_of(old) for old, _ in self.changed if old}
+        self.credentials |= {b"", *(credential_of(new) for _, new in self.changed if new)}
+
+    def user_tag(self, user: str) -> bytes:
+        """Return the tag of a user's logon."""
+        return user_tags(self._by_user.get(user, ())).get(user, NO_TAG)
 
     def clients(self, name: str, after: str) -> list[GatewayClient]:
         """The next page of the keys, with their owners. Raises NoAnswer while the named key's session is unknown."""
         clients: list[GatewayClient] = []
-        for key in self.keys:
+        for key in filter(None, [self._by_name.get(name.removeprefix("key:"))] if name else self.keys):
             if key.user:
                 clients.append(GatewayClient(f"key:{key.name}", key.user, ""))
             elif session := self.sessions.get(default_name(key)):
@@ -108,19 +142,21 @@ class KeyDirectory:
             )
 
     def reload(self, keys: tuple[ApiKey, ...], is_trading: Callable[[Owner], bool]) -> set[str] | None:
-        """Adopt new keys. Return the names of the sessions that are unknown until `assign`, or None if that call is not
-        needed. `is_trading` is true for an owner that may have orders at this gateway.
+        """Adopt new keys. Return the names of the sessions that are unknown until `reassign`, or None if that call is
+        not needed. `is_trading` is true for an owner that may have orders at this gateway.
         """
-        keys = self._with_deferred_users(keys, is_trading)
-        old, new = ({(default_name(key), key.hash) for key in each if not key.user} for each in (self.keys, keys))
-        previous, self.keys = self.keys, keys
-        has_same_tags = {tag_of(key) for key in previous if not key.user} == {
-            tag_of(key) for key in keys if not key.user
-        }
-        if not (names := {name for name, _ in old ^ new}) and has_same_tags and user_tags(previous) == user_tags(keys):
+        self._adopt(self._with_deferred_users(keys, is_trading))
+        before, after = [old for old, _ in self.changed if old], [new for _, new in self.changed if new]
+        old, new = ({(default_name(key), key.hash) for key in each if not key.user} for each in (before, after))
+        old_tags, new_tags = (
+            {(key.user, tag_of(key), Scope.TRADE in key.scopes) for key in each} for each in (before, after)
+        )
+        if old_tags == new_tags:
             return None
-        self._key_changes.add(keys)
-        self.sessions = {name: kept for name, kept in self.sessions.items() if name not in names}
+        names = {name for name, _ in old ^ new}
+        self._changed_users.update(user for user, *_ in old_tags ^ new_tags if user)
+        self._key_changes.add(self.keys)
+        self.sessions = with_changes(self.sessions, dict.fromkeys(names))
         return names
 
     def _with_deferred_users(self, keys: tuple[ApiKey, ...], is_trading: Callable[[Owner], bool]) -> tuple[ApiKey, ...]:
@@ -128,8 +164,10 @@ class KeyDirectory:
 
         @functools.cache
         def recorded() -> set[tuple[str, str]] | None:
+            changed = changes_between(self._by_name, {key.name: key for key in keys})
+            prefixes = _prefixes({key.user for key in filter(None, map(self._by_name.get, changed))})
             try:
-                sessions = gateway_sessions(replace(self._config(), timeout_s=USER_CHANGE_TIMEOUT_S))
+                sessions = gateway_sessions(replace(self._config(), timeout_s=USER_CHANGE_TIMEOUT_S), None, prefixes)
             except SeriatimError as error:
                 log.warning("the live orders of changed keys cannot be looked up", error=str(error))
                 return None
@@ -147,8 +185,19 @@ class KeyDirectory:
 
         return with_deferred_users(keys, self.keys, has_orders)
 
-    async def assign(self, states: list[GatewaySession]) -> None:
+    async def reassign(self) -> None:
         """Find each key's session, record changed tags, and warn of orders without a key. Raises SeriatimError."""
+        users, self._changed_users = self._changed_users, set()
+        try:
+            await self._assign(
+                await asyncio.to_thread(gateway_sessions, self._config(), None, _prefixes({"", *users})), users
+            )
+        except SeriatimError:
+            self._changed_users |= users
+            raise
+
+    async def _assign(self, states: list[GatewaySession], users: Collection[str] | None) -> None:
+        """`states` has the sessions of all keys without a user, and of these `users`; None for all."""
         sessions = await asyncio.to_thread(named_sessions, self._config())
         stopped = {state.session for state in states if state.is_disabled or state.is_killed}
         disabled = {state.name for state in states if state.is_disabled and state.owner == self._config().user}
@@ -174,15 +223,16 @@ class KeyDirectory:
                     session=session.session,
                     name=session.name,
                 )
-        for name, key_session in self.sessions.items():
+        for name, key_session in [each for each in self.sessions.items() if each[1].is_tag_stale]:
             # The key may change again before its first request.
             is_disabled = key_session.name in disabled
             logs_on = self._logs_on(Owner("", name)) and not (is_disabled or predecessor_of(key_session.name))
-            if key_session.is_tag_stale and not logs_on:
+            if not logs_on:
                 # A disabled tenant cannot log on, so the gateway does so in its own name. The session keeps its tenant.
                 await self._record_tag(key_session, "" if is_disabled else key_session.name)
         warn_of_unserved_users(self.keys, [it for it in states if not self._is_customer(it.owner)])
-        for record in stale_records(self.keys, states, sessions):
+        keys = self.keys if users is None else [key for user in users for key in self._by_user.get(user, ())]
+        for record in stale_records(keys, states, sessions):
             await self._record_tag(record, "")
 
     def _owner_of(self, key: ApiKey) -> ClientOwner:
@@ -204,9 +254,14 @@ class KeyDirectory:
         key_session = self.sessions.get(owner.session)
         if key_session is None or not (predecessor := predecessor_of(key_session.name)):
             return 0
-        states = states or await asyncio.to_thread(gateway_sessions, self._config())
+        states = states or await asyncio.to_thread(gateway_sessions, self._config(), None, [PREFIX])
         own = [it for it in states if it.owner == self._config().user]
         is_used = any(it.name == key_session.name and it.last_event for it in own)
         if not is_used and any(it.session == predecessor and (it.is_disabled or it.is_killed) for it in own):
             return predecessor
         return 0
+
+
+def _prefixes(users: Iterable[str]) -> list[str]:
+    """Select the sessions of these users. The empty name stands for all keys without a user."""
+    return [session_key(USER_SESSION_NAME, user) if user else PREFIX for user in users]

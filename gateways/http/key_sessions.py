@@ -16,6 +16,7 @@ import re
 from collections.abc import Callable, Collection, Iterable, Sequence
 from typing import NamedTuple
 
+from seriatim._common.deltas import changes_between
 from seriatim._transport.session_claim import NO_TAG
 from seriatim.client._named_sessions import NamedSession
 from seriatim.gateways.http.cluster_keys import ClusterKey
@@ -41,23 +42,26 @@ class KeyChanges:
     """Follows keys through reloads, even if one comes before the venue has recorded the tags of the last."""
 
     def __init__(self) -> None:
-        self._pending: list[Sequence[ApiKey]] = []
-        self._keys: Sequence[ApiKey] = ()
+        self._pending: list[dict[str, ApiKey]] = []
+        self._keys: dict[str, ApiKey] = {}
+        """By `default_name`, like the other tables."""
         self._assigned: dict[str, KeySession] = {}
         self.erased: dict[str, NamedSession] = {}
         """The sessions of removed keys with a wallet, until the venue has stored their tags without a name."""
 
     def add(self, keys: Sequence[ApiKey]) -> None:
         """Note the keys of a start or a reload."""
-        self._pending.append(keys)
+        self._pending.append({PREFIX + key.name: key for key in keys})
 
     def affected_tenants(self, sessions: Sequence[NamedSession]) -> set[str]:
         """Return the tenants whose keys have changed since the last `assign`, or else since their tags were stored."""
         if not self._assigned:
-            tags = {tag_of(key) for keys in self._pending for key in keys if not key.user}
+            tags = {tag_of(key) for keys in self._pending for key in keys.values() if not key.user}
             return {it.name for it in sessions if it.name.startswith(PREFIX) and it.client_tag not in tags}
-        steps = [{tag_of(key) for key in keys if not key.user} for keys in self._pending]
-        return {name for name, tag, _ in self._assigned.values() if any(tag not in tags for tags in steps)}
+        changed = self._changed_names()
+        steps = [{tag_of(key) for key in map(keys.get, changed) if key and not key.user} for keys in self._pending]
+        assigned = filter(None, map(self._assigned.get, changed))
+        return {name for name, tag, _ in assigned if any(tag not in tags for tags in steps)}
 
     def assign(
         self, sessions: Sequence[NamedSession], stopped: Collection[int], funded: Collection[str] = ()
@@ -65,11 +69,15 @@ class KeyChanges:
         """Like `assign_sessions`, for the latest keys. `stopped` are the sessions of disabled or killed tenants, and
         `funded` the affected tenants that have a wallet.
         """
+        settled = self._settled(sessions)
+        self._assigned = {name: each for name, each in self._assigned.items() if name not in settled}
+        sessions = [session for session in sessions if session.name not in settled]
         stored, unclaimed = {session.name: session for session in sessions}, list[NamedSession]()
         tags = {(it.name, it.client_tag) for it in sessions}
         self.erased = {name: it for name, it in self.erased.items() if (name, it.client_tag) not in tags}
         known = stored | self.erased
-        for keys in self._pending or [self._keys]:
+        for step in self._pending or [self._keys]:
+            keys = [key for name, key in step.items() if name not in settled and not key.user]
             for name, tag, _ in self._assigned.values():
                 if name in known or name in funded or predecessor_of(name):
                     known[name] = known.get(name, NamedSession(0, name, tag, has_orders=False))._replace(client_tag=tag)
@@ -84,17 +92,40 @@ class KeyChanges:
                 if it.name in self.erased or (it.name in claimed and it.name in funded)
             }
             known |= self.erased
-            self._keys = keys
+            self._keys = step
         self._pending.clear()
         for key, (name, tag, _) in self._assigned.items():
             is_stale = (
                 stored[name].client_tag != tag if name in stored else name in funded or bool(predecessor_of(name))
             )
             self._assigned[key] = KeySession(name, tag, is_stale)
+        self._assigned = settled | self._assigned
         return dict(self._assigned), unclaimed
 
+    def _changed_names(self) -> set[str]:
+        return {name for keys in self._pending for name in changes_between(self._keys, keys)}
+
+    def _settled(self, sessions: Sequence[NamedSession]) -> dict[str, KeySession]:
+        """Return the assignments that stay: key and tag are unchanged, and no other session resembles the key."""
+        changed, tags = self._changed_names(), {it.name: it.client_tag for it in sessions}
+        same = {
+            name: each
+            for name, each in self._assigned.items()
+            if name == each.name
+            and name not in changed
+            and not each.is_tag_stale
+            and tags.get(name, each.tag) == each.tag
+        }
+        others = (it for it in (*sessions, *self.erased.values()) if it.name not in same and it.name.startswith(PREFIX))
+        digests = {digest for it in others for digest in (_last_name_digest(it), _last_hash_digest(it))}
+        return {
+            it: each
+            for it, each in same.items()
+            if each.tag[:DIGEST_BYTES] not in digests and each.tag[DIGEST_BYTES:] not in digests
+        }
+
     def _mark_successors(self, keys: Sequence[ApiKey], predecessor: int, existing: Collection[str]) -> None:
-        names, hashes = {key.name for key in self._keys}, {key.hash for key in self._keys}
+        names, hashes = {key.name for key in self._keys.values()}, {key.hash for key in self._keys.values()}
         for name in (default_name(key) for key in keys if not (key.user or key.name in names or key.hash in hashes)):
             if (session := self._assigned[name]).name not in existing:
                 self._assigned[name] = session._replace(name=f"{PREFIX}{session.tag.hex()} after {predecessor}")

@@ -165,4 +165,5 @@ class MarketDataServer:
 
 
 def _reader_key_hashes(keys: tuple[ApiKey, ...]) -> list[bytes]:
-    return [bytes.fromhex(key.hash) for key in keys if key.scopes & {Scope.READ, Scope.TRADE}]
+    readers = {Scope.READ, Scope.TRADE}
+    return [bytes.fromhex(key.hash) for key in keys if not readers.isdisjoint(key.scopes)]

@@ -37,6 +37,7 @@ class GatewayReload:
         if config.tls is not None:
             self.tls_context.switch_to(LoadedTls(config.tls))
         self._follower, self._tasks = follower, set[asyncio.Task[None]]()
+        self._keys = config.keys
         self._applied_view: GatewayView | None = None
         self._loop, self._loop_thread = asyncio.get_running_loop(), threading.current_thread()
         venue.customer_keys.subscribe(self._change_customer_keys)
@@ -85,9 +86,10 @@ class GatewayReload:
         self._follower.applied.set()
 
     def _apply(self, config: HttpConfig, tls: LoadedTls | None, view: GatewayView) -> None:
-        keys = effective_keys(config, view, is_cluster=self._follower.is_cluster)
+        is_same = config.keys == self._config.keys and view == self._applied_view
+        keys = self._keys if is_same else effective_keys(config, view, is_cluster=self._follower.is_cluster)
         self._market_data.reload(keys, tls)  # first, because no later step can fail
-        self._config = config
+        self._config, self._keys = config, keys
         self._venue.reload(keys, config.venue)
         self._auth.replace_keys(self._venue.directory.keys)
         self._applied_view = view

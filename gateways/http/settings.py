@@ -5,8 +5,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Annotated, Any
 
-from seriatim._common.validation import Range, check_types, from_table, named_tables, read_toml
-from seriatim.auth._api_keys import ApiKey, read_api_key
+from seriatim._common.validation import Range, check_types, from_table, read_toml
+from seriatim.auth._api_keys import ApiKey, read_api_keys
 from seriatim.config import IPC, ClientConfig, check_settings
 from seriatim.errors import ConfigError
 from seriatim.gateways.settings import (
@@ -97,7 +97,7 @@ class HttpConfig:
         _check_unique(self.keys)
         for origin in self.origins:
             _check_origin(origin)
-        for key in self.keys:
+        if key := next((each for each in self.keys if each.user), None):
             check_user(self.venue, key.user, f"[key.{key.name}]")
         for listen in (self.listen, self.market_listen):
             if listen is not None and is_beyond_loopback(listen, self.listen_beyond_loopback) and self.tls is None:
@@ -113,6 +113,8 @@ class HttpConfig:
 
 
 def _check_unique(keys: tuple[ApiKey, ...]) -> None:
+    if len({key.name for key in keys}) == len({key.hash for key in keys}) == len(keys):
+        return
     names: set[str] = set()
     name_by_hash: dict[str, str] = {}
     for key in keys:
@@ -151,7 +153,7 @@ def read_config(path: Path, aeron_dir: str) -> HttpConfig:
             venue=read_venue(path, table, aeron_dir),
             publishers=read_publishers(path, table),
             tls=read_tls(path, table),
-            keys=[read_api_key(path.parent, name, key) for name, key in named_tables(table, "key")],
+            keys=read_api_keys(table),
         )
 
     return read_toml(path, read)

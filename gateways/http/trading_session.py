@@ -88,15 +88,26 @@ class TradingSession:
         """Commands without a result, by command number, oldest first."""
         self._timed_out: dict[int, CommandResult | None] = {}
         """Results of commands that timed out; None until the result arrives."""
+        self.has_sent = False
+        """True if it has sent a command since it was last checked for being idle."""
         self._waiters: list[asyncio.Future[None]] = []
         """Futures that wait for the next event."""
         self._searches: set[asyncio.Task[None]] = set()
 
     @property
+    def has_pending(self) -> bool:
+        """True if a command may still time out."""
+        return bool(self._in_flight) or self.orders.has_batches
+
+    @property
     def may_have_orders(self) -> bool:
         """True if the session has a live order, or a command without a result."""
-        is_waiting = bool(self._in_flight) or self.orders.has_batches or None in self._timed_out.values()
-        return is_waiting or self.orders.has_live_orders
+        return self.has_pending or None in self._timed_out.values() or self.orders.has_live_orders
+
+    @property
+    def needs_logon(self) -> bool:
+        """True if the end of the logon would lose a command's result, or trigger cancel-on-disconnect."""
+        return self.has_pending or None in self._timed_out.values() or self.cancel_on_disconnect.is_active
 
     def route(self, key: ApiKey) -> tuple[bytes, int]:
         """Return the dispatcher's name for a key that trades in this session."""

@@ -11,7 +11,8 @@ because their owners may continue at another gateway, and refuses requests until
 import asyncio
 import contextlib
 import time
-from collections.abc import Callable, Iterable, Sequence
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import TypeVar
@@ -22,21 +23,20 @@ from seriatim._common.log import Log
 from seriatim._common.throttled_log import ThrottledLog
 from seriatim._core.http_server import Dispatcher
 from seriatim._transport.recorder_connection import RecorderConnectionPool
-from seriatim._transport.session_claim import NO_TAG, check_session_name
+from seriatim._transport.session_claim import check_session_name
 from seriatim.client import Link, LinkSession
-from seriatim.client._named_sessions import GatewaySession, gateway_sessions, named_sessions
+from seriatim.client._named_sessions import GatewaySession, gateway_sessions, session_key
 from seriatim.config import ClientConfig
 from seriatim.errors import ConfigError, Disconnected, LogonRefused, OutcomeUnknown, SeriatimError
 from seriatim.gateways.credentials.lister import ClientLister
 from seriatim.gateways.credentials.node_check import log_on
 from seriatim.gateways.http.auth import KeyHolder
-from seriatim.gateways.http.cluster_keys import credential_of
 from seriatim.gateways.http.customer_keys import CustomerKeys
 from seriatim.gateways.http.errors import HttpError, venue_busy, venue_unreachable
+from seriatim.gateways.http.idle_cache import IdleCache
 from seriatim.gateways.http.instrument_directory import InstrumentDirectory
 from seriatim.gateways.http.key_directory import KeyDirectory, Owner
 from seriatim.gateways.http.key_sessions import PREFIX, KeySession
-from seriatim.gateways.http.key_users import user_tags
 from seriatim.gateways.http.keys import ApiKey
 from seriatim.gateways.http.logon_keys import LogonKeys
 from seriatim.gateways.http.native_orders import OrderCodec
@@ -96,14 +96,20 @@ class VenueLink:
             self.customer_keys.may_trade,
         )
         self._reloading: asyncio.Task[None] | None = None
-        self._refused_at: dict[Owner, float] = {}
+        self._recent = IdleCache[Owner, bool]()
+        """The owners of `_logons`."""
+        self._idle_check: asyncio.Task[None] | None = None
+        self._sockets = Counter[Owner]()
+        self._sending: set[TradingSession] = set()
+        """The sessions that may have commands in flight."""
+        self._refused_at = IdleCache[Owner, float]()
         self._refusal_log = ThrottledLog("seriatim.http")
         self._by_session: dict[LinkSession, TradingSession] = {}
         self._queue: list[PendingCommand] = []
         self._link_lock = asyncio.Lock()
         self._reconnecting: asyncio.Task[None] | None = None
         self._is_stopping = False
-        self._accepted_on: dict[Owner, int] = {}
+        self._accepted_on = IdleCache[Owner, int]()
         """The connection on which the node last accepted each user without a logon."""
         self._watched_fd: int | None = None
         self._checked_connection = 0
@@ -151,7 +157,7 @@ class VenueLink:
     async def release_removed_keys(self) -> None:
         """Take the keys that a reload has removed off their users' logons."""
         traders = filter(None, [self.logged_on(owner) for owner in self._logons if owner.user])
-        await self._logon_keys.release(traders, {b"", *map(credential_of, self.directory.keys)})
+        await self._logon_keys.release(traders, self.directory.credentials)
 
     def _is_trading(self, owner: Owner) -> bool:
         trader = self.logged_on(owner)
@@ -169,7 +175,7 @@ class VenueLink:
             await previous
         while not self._is_stopping:
             try:
-                return await self.directory.assign(await asyncio.to_thread(gateway_sessions, self._config))
+                return await self.directory.reassign()
             except SeriatimError as error:
                 self._refusal_log.warning("new keys cannot trade until a recorder responds", error=str(error))
                 await asyncio.sleep(RECORDER_RETRY_S)
@@ -194,7 +200,7 @@ class VenueLink:
     async def _check_predecessor(self, owner: Owner, states: Iterable[GatewaySession] | None = None) -> None:
         """Raise HttpError if an unused key may be a disabled or killed one under another name and hash."""
         if predecessor := await self.directory.stopped_predecessor(owner, states):
-            self._refused_at[owner] = time.monotonic()
+            self._refused_at.put(owner, time.monotonic())
             raise HttpError(
                 403,
                 "user_disabled",
@@ -221,8 +227,9 @@ class VenueLink:
         self.recorder_pool.close()
 
     def _check_timeouts(self) -> None:
-        for trader in self._by_session.values():
-            trader.expire_pending()
+        self._expire_pending()
+        if self._recent.has_idle and (self._idle_check is None or self._idle_check.done()):
+            self._idle_check = self._loop.create_task(self._check_idle())
         if self._by_session:
             self.instruments.use()
         cutoff = time.monotonic() - COMMAND_TIMEOUT_S - (self._outage_timeout_s or 0.0)
@@ -235,6 +242,47 @@ class VenueLink:
             self._loop.run_in_executor(None, self.recorder_pool.close)
         self._timeout_timer = self._loop.call_later(TIMEOUT_CHECK_S, self._check_timeouts)
 
+    def _expire_pending(self) -> None:
+        self._sending.update(filter(None, map(self._trader_in, self.dispatcher.take_used())))
+        for trader in list(self._sending):
+            trader.has_sent = True
+            trader.expire_pending()
+        self._sending = {trader for trader in self._sending if trader.has_pending and not trader.is_logged_off}
+
+    async def _check_idle(self) -> None:
+        """Wait for a turn, because constant logons never leave the link free."""
+        async with self._link_lock:
+            if not (self._is_stopping or self.is_unreachable):
+                self._log_off_idle()
+        if not self._is_stopping:
+            self._poll()
+
+    def _log_off_idle(self) -> None:
+        """Their orders stay live, their reads go to a recorder, and their next command logs on again."""
+        for owner, _ in self._recent.take_idle():
+            if (logon := self._logons.get(owner)) is None:
+                continue
+            trader = self.logged_on(owner)
+            if not logon.done() or owner in self._sockets or (trader and (trader.has_sent or trader.needs_logon)):
+                self._recent.use(owner, True)
+                if trader:
+                    trader.has_sent = False
+            else:
+                del self._logons[owner]
+                if trader:
+                    self._drop_session(trader, "it is idle")
+
+    @contextlib.contextmanager
+    def keeping_logon(self, owner: Owner) -> Iterator[None]:
+        """Keep the owner from being logged off as idle."""
+        self._sockets[owner] += 1
+        try:
+            yield
+        finally:
+            self._sockets[owner] -= 1
+            if not self._sockets[owner]:
+                del self._sockets[owner]
+
     @property
     def config(self) -> ClientConfig:
         """The settings of the gateway's logon, with its current key."""
@@ -242,9 +290,11 @@ class VenueLink:
 
     async def session_of(self, owner: Owner) -> int | None:
         """Return the session of a key without a user, or None if it has never logged on. Raises SeriatimError."""
-        sessions = await asyncio.to_thread(named_sessions, self._config)
-        assigned = self.directory.sessions.get(owner.session)
-        return next((named.session for named in sessions if assigned and named.name == assigned.name), None)
+        if (assigned := self.directory.sessions.get(owner.session)) is None:
+            return None
+        key = session_key(assigned.name, self._config.user)
+        sessions = await asyncio.to_thread(gateway_sessions, self._config, None, [key])
+        return next((each.session for each in sessions if session_key(each.name, each.owner) == key), None)
 
     @property
     def is_unreachable(self) -> bool:
@@ -279,6 +329,7 @@ class VenueLink:
     async def held(self, owner: Owner) -> TradingSession | None:
         """Like `logged_on`, but wait for the venue as long as the outage timeout allows."""
         await self._wait_out_outage()
+        self._recent.get(owner)
         return self.logged_on(owner)
 
     async def trader(self, caller: KeyHolder, request: HTTPConnection) -> TradingSession:
@@ -311,6 +362,7 @@ class VenueLink:
         logon = self._logons.get(owner)
         if logon is None or (logon.done() and self.logged_on(owner) is None):
             logon = self._logons[owner] = asyncio.ensure_future(self._log_on(owner, credential, yields=yields))
+        self._recent.use(owner, True)
         return await asyncio.shield(logon)
 
     async def session_name(self, owner: Owner) -> str:
@@ -334,7 +386,7 @@ class VenueLink:
         if not owner.user or self._accepted_on.get(owner) == connection:
             return
         await self._probe_logon(owner)
-        self._accepted_on[owner] = connection
+        self._accepted_on.put(owner, connection)
 
     async def check_enabled(self, owner: Owner) -> None:
         """Raise HttpError if the owner is disabled, or refused otherwise. This asks the node, not a recorder."""
@@ -354,12 +406,12 @@ class VenueLink:
             self._check_forbidden(owner, refusal)
 
     async def _pause_if_refused(self, owner: Owner) -> None:
-        if (refused_at := self._refused_at.pop(owner, None)) is not None:
+        if (refused_at := self._refused_at.pop(owner)) is not None:
             await asyncio.sleep(refused_at + REFUSED_PAUSE_S - time.monotonic())
 
     def _check_forbidden(self, owner: Owner, error: LogonRefused) -> None:
         if error.reason in FORBIDDEN:
-            self._refused_at[owner] = time.monotonic()
+            self._refused_at.put(owner, time.monotonic())
             self._refusal_log.warning("a key was refused", user=owner.user, session=owner.session, why=str(error))
             raise HttpError(403, FORBIDDEN[error.reason], f"the venue refuses this key: {error}") from error
 
@@ -392,7 +444,7 @@ class VenueLink:
 
     def _open(self, owner: Owner, credential: bytes, yields: bool) -> LinkSession:
         if owner.user:
-            tag = user_tags([key for key in self.directory.keys if key.user == owner.user]).get(owner.user, NO_TAG)
+            tag = self.directory.user_tag(owner.user)
             return log_on(
                 self._link, [credential], name=owner.session, on_behalf_of=owner.user, client_tag=tag, yields=yields
             )
@@ -422,6 +474,7 @@ class VenueLink:
 
     def _enqueue(self, pending: PendingCommand) -> None:
         """Send a command at once if possible, so that the venue persists it while the next request is read."""
+        pending.trader.has_sent = True
         if self.is_unreachable and self._outage_end is None:
             pending.on_result(venue_unreachable())
         elif not (self._queue or self._link_lock.locked() or self.is_unreachable):
@@ -473,6 +526,7 @@ class VenueLink:
         if pending.trader.is_logged_off:
             pending.on_result(venue_unreachable())
             return
+        self._sending.add(pending.trader)
         try:
             pending.trader.send(pending)
         except SeriatimError as error:

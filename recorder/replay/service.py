@@ -11,8 +11,8 @@ executed, and ends all sessions once the first user appears.
 A client may send a query instead of a `FollowRequest`. `EventsRequest`, `OrdersRequest` and `CheckpointRequest` return
 a session's events, live orders or checkpoint to anyone who may log on to it. `InstrumentsRequest` returns the
 instruments to any user, and `NamedSessionsRequest` the user's own named sessions. `FixSessionsRequest` returns
-the FIX sessions that the user may log on to, and `FundsRequest` and `StatementRequest` the funds that it may see. A
-disabled user is refused.
+the FIX sessions that the user may log on to, `GatewaySessionsRequest` a selection of those and the HTTP sessions,
+and `FundsRequest`, `StatementRequest` and `OwnersRequest` the funds that it may see. A disabled user is refused.
 """
 
 import contextlib
@@ -31,7 +31,7 @@ from seriatim.aeron import Aeron, AeronError, Header, StorageSpaceError
 from seriatim.auth._follow_proof import NO_CLUSTER, PROTOCOL_VERSION, has_valid_proof
 from seriatim.auth.users import accepted_keys, key_of
 from seriatim.client._instruments import LINKS_TRAILER
-from seriatim.client._named_sessions import GATEWAYS_TRAILER, watch_trailer
+from seriatim.client._named_sessions import GATEWAYS_TRAILER, checksum_of, watch_trailer
 from seriatim.config import FOLLOW_STREAM, IPC, RecorderConfig
 from seriatim.journal import JournalError
 from seriatim.journal.storage.bounds import journal_end
@@ -60,6 +60,7 @@ from seriatim.schemas import (
     FollowEnd,
     FollowRequest,
     FundsRequest,
+    GatewaySessionsRequest,
     Instruments,
     InstrumentsOptions,
     InstrumentsRequest,
@@ -94,6 +95,7 @@ Query = (
     | CheckpointRequest
     | FixSessionsRequest
     | StatementRequest
+    | GatewaySessionsRequest
     | FundsRequest
 )
 RESPONSES_MAX_S = 0.25
@@ -323,10 +325,20 @@ class ReplayService(Closeable):
         name = request.user or ""
         if isinstance(request, NamedSessionsRequest):
             return table(partial(replica.named_sessions, name), NamedSessions)
+        if isinstance(request, GatewaySessionsRequest):
+            read = partial(replica.gateway_sessions, name, bytes(request.prefixes), is_gateway=self._is_gateway(name))
+            has_rows = (
+                (lambda rows: request.crc == checksum_of(rows)) if request.awaits_change is Boolean.TRUE else None
+            )
+            return table(read, NamedSessions, has_rows=has_rows)
         if isinstance(request, FixSessionsRequest):
             sessions = replica.gateway_sessions if trailer.startswith(GATEWAYS_TRAILER) else replica.fix_sessions
             read = partial(sessions, name, is_gateway=self._is_gateway(name))
-            has_rows = (lambda rows: trailer == watch_trailer(rows)) if len(trailer) > len(GATEWAYS_TRAILER) else None
+            has_rows = (
+                (lambda rows: trailer == watch_trailer(checksum_of(rows)))
+                if len(trailer) > len(GATEWAYS_TRAILER)
+                else None
+            )
             return table(read, NamedSessions, has_rows=has_rows)
         return self._session_response(request, seq)
 

@@ -260,6 +260,11 @@ impl<G: GatewayState> Ledger<G> {
         self.sessions.iter().filter_map(|session| Some((session.id, session.named.as_ref()?.gateway.as_ref()?)))
     }
 
+    /// Returns the gateway's state of one session.
+    pub fn gateway_state(&self, session: u32) -> Option<&G> {
+        self.sessions[self.slot(session)?].named.as_ref()?.gateway.as_ref()
+    }
+
     /// Returns every live order with its session.
     pub fn orders(&self) -> impl Iterator<Item = (u32, &LiveOrder)> {
         self.sessions.iter().flat_map(|session| session.orders.sorted().map(|order| (session.id, order)))

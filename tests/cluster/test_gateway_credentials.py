@@ -24,6 +24,7 @@ from seriatim.gateways.credentials.node_check import are_valid, log_on, name_cre
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.http.key_sessions import tag_of
 from seriatim.gateways.http.keys import ApiKey, hash_of
+from seriatim.metrics.counters import counts
 from seriatim.schemas import Side
 from seriatim.venue.supervisor.driver import SupervisedDriver
 from seriatim.venue.supervisor.helpers import free_port
@@ -152,6 +153,21 @@ def test_the_leader_ends_and_refuses_the_logons_of_a_revoked_key(venue: Venue):
         with pytest.raises(LogonRefused, match="revoked"):
             log_on(link, named[:2])
         assert revoked_among(link, named) == named[1:3]
+
+
+@pytest.mark.parametrize(("protocol", "kind", "table"), [("http", "api-key", key), ("fix", "fix-client", client)])
+def test_a_gateway_counts_the_differences_of_its_file(venue: Venue, protocol: str, kind: str, table):
+    def differing() -> list[int]:
+        own = (each for each in counts(venue.aeron_dir) if each.labels.get("state") == "differs")
+        return [each.value for each in own]
+
+    with Gateway(venue, protocol, table("counted") + table("uncounted")) as gateway:
+        wait_for(lambda: differing() == [0])
+        venue.admin(f"{kind} remove counted")
+        wait_for(lambda: differing() == [1])
+        gateway.write(table("uncounted"))
+        venue.reload()
+        wait_for(lambda: differing() == [0])
 
 
 def test_commands_reach_an_http_gateway_and_spare_the_users_other_keys(venue: Venue):

@@ -325,6 +325,9 @@ SAMPLES: list[Message] = [
     bus.NamedSessionsRequest(correlation_id=99, proof=HASH, user="desk"),
     bus.NamedSessions(rows=10, rows_left=3, row_bytes=88, crc=7),
     bus.FixSessionsRequest(correlation_id=99, proof=HASH, user="desk"),
+    bus.GatewaySessionsRequest(
+        correlation_id=99, proof=HASH, user="desk", crc=7, awaits_change=bus.Boolean.TRUE, prefixes=b"FIX\nhttp\0ann\0"
+    ),
     bus.CheckpointRequest(correlation_id=99, last_event=8, session=9, proof=HASH, user="desk"),
     bus.SessionCheckpoint(last_event=8, bytes_left=3, session=9, crc=7),
     *MARKET_SAMPLES,

@@ -1,14 +1,17 @@
 """The files that a start generates from a venue file and the stored settings."""
 
 import tomllib
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
+from structlog.testing import capture_logs
 
 from seriatim._reload.change import Change
 from seriatim.auth.users import read_users
 from seriatim.cluster.settings.commands import plan_command
 from seriatim.cluster.settings.planner import Baseline, Version
+from seriatim.cluster.settings.store import SettingsStore
 from seriatim.errors import ConfigError
 from seriatim.gateways.http.keys import hash_of
 from seriatim.schemas import Roles
@@ -92,3 +95,11 @@ def test_a_comparison_that_lacks_the_listing_is_not_current():
         assert not watch.refresh(60)
     finally:
         watch.stop(60)
+
+
+def test_a_start_warns_if_its_member_cannot_get_the_edits_of_users():
+    sync = start().sync
+    sync.accepted = replace(sync.accepted, access={})
+    with capture_logs() as logs:
+        sync.announce([member := SettingsStore(Path("missing/journal"))])
+    assert [(each["log_level"], each["folder"]) for each in logs] == [("warning", str(member.folder))]

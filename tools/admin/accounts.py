@@ -8,6 +8,7 @@ import click
 
 from seriatim.client import Client
 from seriatim.client._admin import administer
+from seriatim.client._operator_session import operator_client
 from seriatim.config import ClientConfig
 from seriatim.engine import Command, EventKind, NameAccount, RiskScope
 from seriatim.engine.accounts import NAME_BYTES_MAX, hashed_number, parse_account
@@ -18,7 +19,6 @@ from seriatim.tools.admin.execution import Action, execute
 from seriatim.tools.admin.param_types import ID
 from seriatim.tools.admin.wallet_owners import WalletOwners
 from seriatim.tools.options.shared import option
-from seriatim.client._operator_session import operator_client
 
 
 class Account(click.ParamType):

@@ -7,9 +7,8 @@ from typing import Any
 
 import click
 
-from seriatim._common.validation import read_toml
 from seriatim._reload.apply import Outcome, apply, venue_processes
-from seriatim._reload.change import GATEWAY_TABLES, Change
+from seriatim._reload.change import Change
 from seriatim._transport.control import LocalProcess
 from seriatim.cluster.admin.credentials import Delivery, check_size, open_delivery
 from seriatim.errors import ConfigError
@@ -124,8 +123,7 @@ def _is_for_own_file(change: Change, processes: Sequence[LocalProcess]) -> bool:
     files = [
         Path(each.files[each.kind]) for each in processes if each.kind == change.target and each.kind in each.files
     ]
-    tables = (read_toml(file, dict).get(GATEWAY_TABLES[change.target][0], ()) for file in files)
-    return any(change.action == "add" or change.name in table for table in tables)
+    return any(change.action == "add" or change.name in change.read_entries(file)[1] for file in files)
 
 
 def _locally(changes: Sequence[Change], processes: Sequence[LocalProcess], aeron_dir: str) -> Iterator[Row]:

@@ -72,7 +72,7 @@ class RunningHost(RunningVenue):
 
     def poll(self) -> None:
         """Also start the gateways that have waited."""
-        may_start = self.sync.is_read or not self._has_edits  # read first, so that their files are current
+        may_start = self.sync.is_read  # read first, so that their files are current
         super().poll()
         for gateway in (each for each in self.components if each.is_deferred and may_start):
             gateway.is_deferred = False
@@ -106,7 +106,7 @@ class RunningHost(RunningVenue):
 
         node = self.host.node
         venue_log = ClusterLog(self._operator, lambda: node.journal, access, node.id)
-        return FileSync(venue_log, self._stores[0], self.host.name, file)
+        return FileSync(venue_log, self._stores[0], self.host.name, file, self._local_settings)
 
     def _declared(self, venue: VenueFile) -> Declared:
         file = super()._declared(venue)
@@ -124,7 +124,7 @@ class RunningHost(RunningVenue):
             self.sync.start_access()
             self.sync.apply_listing(is_start=True)
         except ConfigError:
-            self._has_edits = False  # trading does not wait for what the cluster refuses
+            self._has_edits = False  # only a deferred gateway waits for what the cluster refuses
             raise
         self._is_applied = True
         return None

@@ -5,10 +5,10 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Self
 
-from seriatim._common.validation import named_tables, path_in, read_toml
-from seriatim.auth._api_keys import read_api_key
+from seriatim._common.validation import path_in, read_toml
+from seriatim.auth._api_keys import read_api_keys
 from seriatim.auth.users import _read_user
-from seriatim.cluster.settings.differences import LOCAL, kind_of
+from seriatim.cluster.settings.differences import LOCAL
 from seriatim.cluster.settings.held import ACCESS_KINDS
 from seriatim.cluster.settings.listing import LISTING_KINDS, calendar_value, rates_value, sizes_value
 from seriatim.cluster.settings.options import DEFAULTS, option_values
@@ -43,14 +43,15 @@ class Declared:
 
     def only(self, kinds: Collection[str]) -> Self:
         """The entries of these kinds."""
-        parts = self.access.items(), self.listing.items()
-        access, listing = ({name: value for name, value in part if kind_of(name) in kinds} for part in parts)
+        parts, prefixes = (self.access.items(), self.listing.items()), tuple(f"{kind}/" for kind in kinds)
+        access, listing = ({name: value for name, value in part if name.startswith(prefixes)} for part in parts)
         return replace(self, kinds=tuple(filter(kinds.__contains__, self.kinds)), access=access, listing=listing)
 
     def for_single_node(self) -> Self:
         """These entries for a venue that has only one place."""
-        access = {name: {it: each for it, each in value.items() if it != LOCAL} for name, value in self.access.items()}
-        return replace(self, access=access)
+        local = ((name, value) for name, value in self.access.items() if LOCAL in value)
+        shared = {name: {it: each for it, each in value.items() if it != LOCAL} for name, value in local}
+        return replace(self, access=self.access | shared)
 
 
 def declared_in(venue: VenueFile, path: Path) -> Declared:
@@ -59,9 +60,9 @@ def declared_in(venue: VenueFile, path: Path) -> Declared:
         return Declared()
     declared, http = Declared(ALL_KINDS, listing=listing_values(venue.listing)), venue.embedded.get("http", {})
     _add_users(declared, path, venue.embedded.get("user", {}))
-    _add_keys(declared, path, gateway_table(path.parent, "http", http))
+    _add_keys(declared, gateway_table(path.parent, "http", http))
     if "api-key/first" in declared.access and "first" not in http.get("key", {}):  # it is from this host's http.key
-        declared.access["api-key/first"][LOCAL] = True
+        declared.access["api-key/first"] = declared.access["api-key/first"] | {LOCAL: True}
     _add_clients(declared, path, venue.embedded.get("fix", {}))
     declared.access.update(option_values({**venue.shared_options}))
     declared.omitted.extend(f"option/{name}" for name in DEFAULTS if name not in venue.shared_options)
@@ -77,7 +78,7 @@ def read_declared(path: Path, command_named: CommandLookup) -> Declared:
         ):
             _add_users(declared := Declared(("user",)), path, document)
         elif "key" in document and {"http", "fix", "user", "instrument", "client"}.isdisjoint(document):
-            _add_keys(declared := Declared(("api-key",)), path, document)
+            _add_keys(declared := Declared(("api-key",)), document)
         elif "client" in document and {"http", "fix", "user", "instrument", "key"}.isdisjoint(document):
             _add_clients(declared := Declared(("fix-client",)), path, document)
         else:
@@ -105,8 +106,8 @@ def _add_users(declared: Declared, path: Path, tables: Mapping[str, Any]) -> Non
         declared.key_files.append(path_in(path.parent, "key-file", table["key-file"]))
 
 
-def _add_keys(declared: Declared, path: Path, table: Mapping[str, Any]) -> None:
-    keys = [read_api_key(path.parent, name, each) for name, each in named_tables(table, "key")]
+def _add_keys(declared: Declared, table: Mapping[str, Any]) -> None:
+    keys = read_api_keys(table)
     for key, value in zip(keys, key_values(keys).values(), strict=True):
         declared.access[f"api-key/{key.name}"], declared.secrets[value[SECRETS][0]] = value, key.hash
 

@@ -11,14 +11,15 @@ from pathlib import Path
 from typing import Any
 
 from seriatim._common.atomic_files import SECRET, write_file
+from seriatim._common.deltas import DerivedTable
 from seriatim._reload.apply import locked
 from seriatim._reload.change import REMOVED_CLIENT
 from seriatim.auth.keys import retiring_file
 from seriatim.cluster.peer_service.protocol import Fields
 from seriatim.cluster.settings.calls import CALLS, POSITIONS
 from seriatim.cluster.settings.differences import REPORTED_MAX, title
-from seriatim.cluster.settings.gateways.entries import entries_of
-from seriatim.cluster.settings.held import ACCESS_KINDS, OPERATOR_ENTRY, held_entries
+from seriatim.cluster.settings.gateways.entries import Entry, per_kind
+from seriatim.cluster.settings.held import ACCESS_KINDS, OPERATOR_ENTRY, held_among, held_entries
 from seriatim.cluster.settings.planner import (
     ABSENT,
     APPLY,
@@ -76,7 +77,7 @@ class NodeLog(VenueLog):
         with locked(self.store.folder.parent):
             settings = self._complete(stored := self.stored())
             if changes := settings.differing(plan(settings)):
-                self.store.save("current", replace(stored.changed(changes), revision=stored.revision + 1).as_json())
+                self.store.write(stored.changed(changes, revision=stored.revision + 1))
             return settings.changed(changes)
 
     def prepare(self, file: Declared, baseline: Baseline) -> Baseline:
@@ -95,7 +96,9 @@ class NodeLog(VenueLog):
         )
         self.update(lambda _: dict.fromkeys(name for name in stored.entries if name.startswith(prefixes)))
         self.add_passwords(file.passwords)
-        return baseline.only((held_entries(stored).keys() | baseline.waiting).__contains__)
+        return baseline.only(
+            lambda it: it in stored.entries or it in baseline.waiting or bool(held_among(stored, [it]))
+        )
 
     def add_passwords(self, passwords: Mapping[str, str]) -> None:
         """Store FIX passwords by fingerprint, before a change that needs them. The revoked ones are deleted."""
@@ -112,8 +115,7 @@ class NodeLog(VenueLog):
         if purpose == "users":
             return self._users(settings)
         if purpose == "http":
-            keys = ((name, each) for name, each in entries_of(settings, "api-key").items() if each.table)
-            return {**table, "key": {name: {"hash": each.secret, **as_toml(each.table or {})} for name, each in keys}}
+            return {**table, "key": dict(filter(None, _key_tables(settings, "api-key").values()))}
         return {**table, "client": _clients(settings, table.get("client", {}))} if purpose == "fix" else table
 
     def delete_unused_keys(self, users_file: Path) -> None:
@@ -175,12 +177,27 @@ def as_toml(fields: Mapping[str, Any]) -> dict[str, Any]:
     return ({"drop-copy-of": []} if table.pop("read-only", False) else {}) | table
 
 
+@per_kind
+def _key_tables(name: str, entry: Entry) -> tuple[str, dict[str, Any]] | None:
+    return (name.partition("/")[2], {"hash": entry.secret, **as_toml(entry.table)}) if entry.table else None
+
+
+@DerivedTable
+def _client_tables(_: str, sources: tuple[Mapping[str, Any], str, Mapping[str, Any]]) -> dict[str, Any]:
+    fields, password, given = sources
+    return as_toml({**fields, "password": password}) | {
+        it: each for it, each in given.items() if it.endswith("dictionary")
+    }
+
+
 def _clients(settings: Settings, given: Mapping[str, Any]) -> dict[str, Any]:
     """Paths come from the file. A gateway whose last client is removed must not admit everybody."""
-    entries = entries_of(settings, "fix-client")
-    tables: dict[str, Any] = dict.fromkeys(given, REMOVED_CLIENT)
-    for name, fields in consistent({name: each.table for name, each in entries.items() if each.table}).items():
-        paths = {it: each for it, each in given.get(name, {}).items() if it.endswith("dictionary")}
-        tables[name] = as_toml(fields | {"password": settings.entries[f"password/{entries[name].secret}"]}) | paths
+    entries = settings.section("fix-client")
+    clients = consistent({name: each["table"] for name, each in entries.items() if each["table"]}).items()
+    sources = {
+        it: (each, settings.entries[f"password/{entries[it]['secret']}"], given.get(it, {})) for it, each in clients
+    }
+    if tables := {**dict.fromkeys(given, REMOVED_CLIENT), **_client_tables(sources)}:
+        return tables
     is_closed = any(each.author == COMMAND for each in held_entries(settings, ["fix-client"]).values())
-    return tables or (CLOSED_FIX["client"] if is_closed else {})
+    return CLOSED_FIX["client"] if is_closed else {}

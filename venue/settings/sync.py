@@ -16,7 +16,7 @@ from seriatim.cluster.settings.planner import ABSENT, COMMAND, Baseline, Objecti
 from seriatim.cluster.settings.proposal import Proposal
 from seriatim.cluster.settings.reading import StoredBaseline
 from seriatim.cluster.settings.store import SettingsStore
-from seriatim.cluster.settings.table import SettingsNotHeld
+from seriatim.cluster.settings.table import Settings, SettingsNotHeld
 from seriatim.cluster.settings.users.files import PENDING_NOTE
 from seriatim.errors import ConfigError, NoAnswer, SeriatimError
 from seriatim.venue.settings.declared import Declared
@@ -31,9 +31,19 @@ log = Log("seriatim.up")
 
 
 class FileSync:
-    """The venue file of one `seriatim up`, with its baselines in `store`. Thread-safe."""
+    """The venue file of one `seriatim up`, with its baselines in `store`. `local` returns this machine's copy of
+    the settings. Thread-safe.
+    """
 
-    def __init__(self, venue_log: VenueLog, store: SettingsStore, author: str, accepted: Declared) -> None:
+    def __init__(
+        self,
+        venue_log: VenueLog,
+        store: SettingsStore,
+        author: str,
+        accepted: Declared,
+        local: Callable[[], Settings] = Settings,
+    ) -> None:
+        self._local = local
         self.log, self.store, self._author, self.accepted = venue_log, store, author, accepted
         self.access, self._listing = StoredBaseline(store, "venue-access"), StoredBaseline(store, "venue-listing")
         if not self.access.is_stored:
@@ -61,8 +71,7 @@ class FileSync:
 
     def has_edited(self, kinds: Collection[str]) -> bool:
         """True if the accepted file has changed or deleted an entry of these kinds since it was last applied."""
-        file = self.accepted.only(kinds)
-        baseline = self.access.current.only(lambda name: kind_of(name) in file.kinds)
+        baseline = self._baseline_of(file := self.accepted.only(kinds))
         known = {name: value for name, value in file.access.items() if baseline.listed(name)}
         return not baseline.is_first and baseline.has_edits(known)
 
@@ -71,12 +80,23 @@ class FileSync:
         elected would admit a deleted user until the commit.
         """
         self._members, file = [*members], self.accepted.only(("user", "option"))
-        baseline = self.access.current.only(lambda name: kind_of(name) in file.kinds)
+        pending = Proposal(file.access, self._author, self._baseline_of(file), is_start=True)
         for store in members:
-            with suppress(OSError):  # a member also starts on a full disk
+            try:
                 store.delete(PENDING_NOTE)
                 if self.has_edited(file.kinds):
-                    store.save(PENDING_NOTE, Proposal(file.access, self._author, baseline, is_start=True).as_json())
+                    store.save(PENDING_NOTE, pending.as_json())
+            except OSError as error:  # a member also starts on a full disk
+                log.warning(
+                    "edits of users and options apply only once the cluster has committed them",
+                    folder=str(store.folder),
+                    error=str(error),
+                )
+
+    def _baseline_of(self, file: Declared) -> Baseline:
+        """The baseline without the kinds that the file does not have, which then do not count as deleted."""
+        prefixes = tuple(f"{kind}/" for kind in file.kinds)
+        return self.access.current.only(lambda name: name.startswith(prefixes))
 
     def reload(self, file: Declared) -> None:
         """Check a whole file, and apply its access. Raises ConfigError, and then has written nothing; or NoAnswer."""
@@ -105,13 +125,13 @@ class FileSync:
             return
         if isinstance(node := self.log, NodeLog):
             self.access.set(node.prepare(file, self.access.current))
-        self.access.set(self.access.current.only(lambda name: kind_of(name) in file.kinds))
+        self.access.set(self._baseline_of(file))
         proposal = self.access.proposal(file.access, self._author, file.secrets, is_start=is_start)
         if isinstance(node, NodeLog) and is_start:
             baseline = start_baseline(file.access, self.access.current, node.stored())
             proposal = replace(proposal, baseline=baseline, restorable=baseline.dropped)
         try:
-            self._access_objections, self.is_held = self.access.commit(proposal, self.log.propose), True
+            self._access_objections, self.is_held = self._commit(proposal), True
         except SettingsNotHeld:
             self.access.set(Baseline({name: Version(value) for name, value in file.access.items()}, is_first=True))
             self.is_held = False
@@ -119,6 +139,17 @@ class FileSync:
         for store in self._members:
             with suppress(OSError):
                 store.delete(PENDING_NOTE)
+
+    def _commit(self, proposal: Proposal) -> dict[str, Objection]:
+        """Additions that do not fit into the settings block no start, and then no later reload either."""
+        known, baseline = None if proposal.is_start else self._local(), self.access.current
+        try:
+            return self.access.commit(proposal, self.log.propose, known)
+        except ConfigError as error:
+            added = {name: value for name, value in proposal.entries.items() if name not in baseline.applied}
+            if not (proposal.is_start or (added and added.items() <= baseline.waiting.items())):
+                raise
+            return self.access.commit(replace(proposal, refusal=str(error)), self.log.propose, known)
 
     def apply_listing(self, *, is_start: bool = False) -> None:
         """Send the accepted file's edits of the listing. After an error they are pending."""

@@ -97,6 +97,8 @@ pub struct Progress {
     pub logic_version: u32,
     /// The settings at the last executed command.
     pub settings: Settings,
+    /// Their changes that the supervisor has yet to take.
+    pub setting_changes: SettingChanges,
     /// The revision of the settings whose users the member accepts.
     pub enforced_revision: u64,
     /// The users that were removed before the log held any settings.

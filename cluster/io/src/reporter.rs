@@ -96,7 +96,7 @@ impl Reporter {
             progress.removed_users = engine.removed_users().copied().collect();
         }
         if settings.revision != progress.settings.revision {
-            progress.settings = settings.clone();
+            progress.setting_changes.append(&mut progress.settings.follow(settings));
             control.wake_supervisor();
         }
         if has_changed(&mut progress.enforced_revision, member.enforced_revision()) {

@@ -4,10 +4,11 @@ api-key/NAME, fix-client/NAME   an `Entry`. With a `table` it is shared: every g
 reach/KIND/NAME                 for one that is not shared: its value in each file that lists it, by place
 """
 
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TypeVar
 
+from seriatim._common.deltas import DerivedTable
 from seriatim._common.validation import check_keys
 from seriatim._reload.change import Change, UnknownName
 from seriatim._transport.session_claim import check_session_name
@@ -16,15 +17,16 @@ from seriatim.auth._credentials import (
     FINGERPRINT_BYTES,
     KINDS,
     client_fingerprint,
-    credential,
     issued_fingerprint,
     name_digest,
 )
 from seriatim.auth.users import check_user_name
-from seriatim.cluster.settings.differences import LOCAL
+from seriatim.cluster.settings.differences import LOCAL, kind_of
 from seriatim.cluster.settings.planner import SECRETS, Value, without_defaults
 from seriatim.cluster.settings.table import Changes, Settings
 from seriatim.errors import ConfigError
+
+T = TypeVar("T")
 
 PLACES_MAX = 8
 """Places that are kept for one name. A gateway in a container may have a new host name at each start."""
@@ -47,9 +49,24 @@ class Entry(NamedTuple):
     """Its other settings. Without them, `secret` is valid only at the gateways whose files list the name."""
 
 
-def entries_of(settings: Settings, kind: str) -> dict[str, Entry]:
-    """The entries of one kind, by name."""
-    return {name: Entry(**fields) for name, fields in settings.section(kind).items()}
+def per_kind(derive: Callable[[str, Entry], T]) -> Callable[[Settings, str], Mapping[str, T]]:
+    """Turn a pure function of an entry's full name and value into a `DerivedTable` of all entries of a kind."""
+    tables = {
+        kind: DerivedTable[str, Any, T](lambda name, fields: derive(name, Entry(**fields))) for kind in KINDS.values()
+    }
+    return lambda settings, kind: tables[kind](settings.of_kind(kind))
+
+
+def holders(settings: Settings, fingerprints: Iterable[str]) -> dict[str, Entry]:
+    """The entries in which one of these fingerprints is valid, by full name."""
+    wanted = {*fingerprints}
+    tables = [settings.of_kind(kind) for kind in KINDS.values() if wanted]
+    return {
+        it: Entry(**each)
+        for table in tables
+        for it, each in table.items()
+        if not wanted.isdisjoint(each["fingerprints"])
+    }
 
 
 def entry_of(settings: Settings, name: str) -> Entry:
@@ -74,6 +91,12 @@ def value_of(entry: Entry) -> Value | None:
     if entry.table is not None:
         return credential_value(entry.fingerprints[0], entry.table)
     return {SECRETS: entry.fingerprints, LOCAL: True} if entry.fingerprints else None
+
+
+@per_kind
+def values_of(_: str, entry: Entry) -> Value | None:
+    """The `value_of` each entry."""
+    return value_of(entry)
 
 
 def pinned(old: Entry, value: Value | None, secrets: Mapping[str, str], revision: int) -> Entry:
@@ -106,32 +129,29 @@ def set_place(settings: Settings, name: str, place: str, value: Value | None) ->
     return {f"reach/{name}": dict([*places.items()][-PLACES_MAX:]) if places and entry.table is None else None}
 
 
-def node_rules(settings: Settings) -> tuple[set[bytes], set[bytes], set[bytes]]:
+def node_rules(settings: Settings) -> tuple[bytes, bytes, bytes]:
     """The native member's `CredentialRules`: revoked fingerprints, pinned names, and the credentials of those."""
-    revoked = {bytes.fromhex(each) for each in settings.section("revoked") if len(each) == 2 * FINGERPRINT_BYTES}
-    pinned, allowed = set[bytes](), set[bytes]()
-    for kind in KINDS.values():
-        for name, entry in entries_of(settings, kind).items():
-            if entry.pinned_at:
-                pinned.add(name_digest(kind, name))
-                allowed.update(credential(kind, name, each) for each in entry.fingerprints)
-    return revoked, pinned, allowed
+    revoked = bytes.fromhex("".join(each for each in settings.section("revoked") if len(each) == 2 * FINGERPRINT_BYTES))
+    pins = [each for kind in KINDS.values() for each in _pins(settings, kind).values()]
+    return revoked, b"".join([name for name, _ in pins]), b"".join([allowed for _, allowed in pins])
 
 
-def is_refused(settings: Settings, entry: Entry | None, fingerprint: str) -> bool:
-    """True if a fingerprint is not valid under the name that has this entry."""
-    is_displaced = entry is not None and entry.pinned_at > 0 and fingerprint not in entry.fingerprints
-    return is_displaced or f"revoked/{fingerprint}" in settings.entries
+@per_kind
+def _pins(name: str, entry: Entry) -> tuple[bytes, bytes]:
+    if not entry.pinned_at:
+        return b"", b""
+    digest = name_digest(*name.split("/", 1))
+    return digest, b"".join(digest + bytes.fromhex(each) for each in entry.fingerprints)
 
 
 def revoke(settings: Settings, fingerprints: Collection[str]) -> Changes:
     """The changes that take fingerprints from all names."""
-    changes: Changes = {}
-    for kind in KINDS.values() if fingerprints else ():
-        for name, entry in entries_of(settings, kind).items():
-            if (kept := [each for each in entry.fingerprints if each not in fingerprints]) != entry.fingerprints:
-                changes[f"{kind}/{name}"] = with_fingerprints(kind, entry, kept)._asdict()
-    return changes
+    return {
+        name: with_fingerprints(
+            kind_of(name), entry, [it for it in entry.fingerprints if it not in fingerprints]
+        )._asdict()
+        for name, entry in holders(settings, fingerprints).items()
+    }
 
 
 def with_fingerprints(kind: str, entry: Entry, fingerprints: Collection[str]) -> Entry:

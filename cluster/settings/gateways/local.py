@@ -7,7 +7,7 @@ each file sees only its own.
 from collections.abc import Iterator, Mapping
 
 from seriatim.cluster.settings.differences import LOCAL, kind_of
-from seriatim.cluster.settings.gateways.entries import Entry, entry_of, with_fingerprints
+from seriatim.cluster.settings.gateways.entries import Entry, entry_of, holders, with_fingerprints
 from seriatim.cluster.settings.held import GATEWAY_KINDS
 from seriatim.cluster.settings.planner import ABSENT, COMMAND, SECRETS, Baseline, Log, Value, Version
 from seriatim.cluster.settings.revisions import version_of
@@ -23,10 +23,12 @@ class LocalCredentials:
         self, file: Mapping[str, Value], baseline: Baseline | None, settings: Settings, *, is_own_file: bool
     ) -> None:
         self._file, self._baseline, self._is_own_file = file, baseline or Baseline(), is_own_file
-        names = [name for name in (*file, *baseline.names) if kind_of(name) in GATEWAY_KINDS] if baseline else []
-        entries = [entry_of(settings, name) for name in settings.entries if names and kind_of(name) in GATEWAY_KINDS]
+        names = [name for name in {*file, *baseline.names} if kind_of(name) in GATEWAY_KINDS] if baseline else []
+        applied = (self._baseline.applied.get(name, ABSENT).value for name in names)
+        values = (*filter(None, applied), *(value for name in names for value in self._values(name)))
+        entries = holders(settings, (each for value in values for each in value[SECRETS])).values()
         self._is_local = {each: entry.table is None for entry in entries for each in entry.fingerprints}
-        """By valid fingerprint."""
+        """By valid fingerprint, for those of the file."""
         waiting = (f"revoked/{each}" for value in self._baseline.waiting.values() for each in value.get(SECRETS, ()))
         self._former = {*self._baseline.dropped, *waiting}
         self.names = {name for name in names if self._stays_local(settings, name)}

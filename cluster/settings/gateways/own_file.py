@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 
 from seriatim.auth._credentials import client_fingerprint
 from seriatim.cluster.settings.differences import LOCAL
-from seriatim.cluster.settings.gateways.entries import entries_of, entry_of, value_of
+from seriatim.cluster.settings.gateways.entries import entry_of, holders, value_of
 from seriatim.cluster.settings.planner import REMOVAL, SECRETS, Baseline, Objection, Value, Version
 from seriatim.cluster.settings.proposal import Outcome, Proposal
 from seriatim.cluster.settings.table import Changes, Settings
@@ -42,14 +42,16 @@ class OwnFile:
 
     def plan(self, settings: Settings) -> Outcome:
         """Raises ConfigError if the file seems to be an old copy, or drops what it may not revoke."""
-        entries = entries_of(settings, self.kind)
-        shared = {entry.fingerprints[0]: name for name, entry in entries.items() if self.user and entry.table}
+        names = [f"{self.kind}/{name}" for name in {**self.old, **self.new}] if self.user else []
+        held = (each for name in names for each in entry_of(settings, name).fingerprints)
+        entries = holders(settings, [*self.old.values(), *self.new.values(), *held]) if self.user else {}
+        shared = {entry.fingerprints[0]: name.partition("/")[2] for name, entry in entries.items() if entry.table}
         if not self.is_start and (dropped := (shared.keys() & self.old.values()) - {*self.new.values()}):
             raise ConfigError(
                 f"the operator has added {shared[min(dropped)]!r} for all gateways; rotate or remove it with "
                 f"`seriatim admin {self.kind}`, not in this file"
             )
-        pinned = {each for name, each in self.new.items() if name in entries and entries[name].pinned_at}
+        pinned = {each for name, each in self.new.items() if entry_of(settings, f"{self.kind}/{name}").pinned_at}
         own = Proposal(
             {f"{self.kind}/{name}": self._value(name, each) for name, each in self.new.items()},
             self.place,

@@ -6,9 +6,11 @@ while it can still write a FIX `Logout` to the log, and a command returns when t
 
 import os
 import re
+import secrets
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor, wait
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 from typing import Any
@@ -21,7 +23,7 @@ from seriatim.cluster.peer_service.protocol import Fields, PeerError
 from seriatim.cluster.settings.calls import commit
 from seriatim.cluster.settings.differences import STATES, Difference, kind_of, report
 from seriatim.cluster.settings.gateways.own_file import OwnFile
-from seriatim.cluster.settings.gateways.view import POLL_S, view_of
+from seriatim.cluster.settings.gateways.view import POLL_S, GatewayView, view_of
 from seriatim.cluster.settings.keeper import UPDATE_TIMEOUT_S, SettingsKeeper
 from seriatim.cluster.settings.table import SETTINGS_LOGIC_VERSION, Changes, Plan, Settings
 from seriatim.errors import ConfigError
@@ -30,6 +32,8 @@ from seriatim.schemas import Roles
 APPLY_TIMEOUT_S = 1.5
 """Time in which a gateway applies a response and polls again. After that it counts as gone."""
 EDIT_TIMEOUT_S = 3.0
+VIEWS_KEPT = 4
+"""A poll's view must outlast the calls of a reload. As many gateways keep theirs between two polls."""
 DESCRIPTION = "id", "kind", "host", "listen", "version"
 OPTIONAL_EDIT_FIELDS = "waiting", "tables", "old_tables", "place", "is_start"
 
@@ -54,6 +58,8 @@ class GatewayService:
     def __init__(self, keeper: SettingsKeeper) -> None:
         self._keeper, handlers = keeper, keeper.service.handlers
         self._polls: dict[tuple[str, str], _Poll] = {}
+        self._sent: dict[str, dict[str, GatewayView]] = {}
+        """The last views of each gateway by token. One that has `known` such a token gets only the changes."""
         self._polled = threading.Condition()
         handlers["gateway view"] = Handler(self._serve_poll, _is_gateway)
         handlers["gateway edit"] = Handler(self._edit, _is_gateway)
@@ -96,10 +102,18 @@ class GatewayService:
                 raise PeerError(f"member {self._keeper.node_id} has no settings yet")
         return settings
 
-    def _response(self, settings: Settings, kind: str, listed: dict[str, str]) -> Fields:
+    def _response(self, call: Call, settings: Settings, kind: str, listed: dict[str, str]) -> Fields:
         leads = bool(self._keeper.service.status.get("serving"))
         peers = [(member.id, member.peer) for member in self._keeper.cluster.members]
-        return {"view": view_of(settings, kind, listed).as_json(), "leads": leads, "peers": peers}
+        view, token, gateway = view_of(settings, kind, listed), secrets.token_hex(8), str(call.fields["gateway"]["id"])
+        with self._polled:
+            sent, ids = self._sent.get(gateway, {}), {poll.description["id"] for poll in self._connected()}
+            others = [each for each in self._sent if each not in ids][-VIEWS_KEPT:]
+            self._sent = {it: each for it, each in self._sent.items() if it != gateway and (it in ids or it in others)}
+            self._sent[gateway] = dict([*sent.items(), (token, view)][-VIEWS_KEPT:])
+        base = sent.get(str(call.fields.get("known")))
+        fields = {"view": view.as_json()} if base is None else {"view_changes": view.since(base)}
+        return fields | {"token": token, "leads": leads, "peers": peers}
 
     def _serve_poll(self, call: Call) -> Fields:
         self._current()
@@ -119,23 +133,24 @@ class GatewayService:
         poll.ended_at, preview = time.monotonic(), poll.preview or {}
         if (settings := self._current()).revision == revision and call.fields.get("has_view") and not preview:
             return {}
-        response = self._response(settings.changed(preview), kind, _checked(call.fields["listed"]))
+        response = self._response(call, settings.changed(preview), kind, _checked(call.fields["listed"]))
         return response | {"is_preview": bool(preview)}
 
     def _edit(self, call: Call) -> Fields:
         fields, settings = call.fields, self._current()
         gateway, old, new = fields["gateway"], _checked(fields["old"]), _checked(fields["new"])
+        listed = _checked(fields["listed"]) if "listed" in fields else new
         more = {name: fields[name] for name in OPTIONAL_EDIT_FIELDS if name in fields}
         file = OwnFile(KINDS[gateway["kind"]], call.caller.user, old, new, fields["pins"], fields["restorable"], **more)
         if not settings.revision or fields.get("only_reads"):
-            return self._response(settings, file.kind, new)
+            return self._response(call, settings, file.kind, listed)
         outcome = file.plan(settings) if fields["is_trial"] or old == new else None
         if outcome and (fields["is_trial"] or not outcome.changes):
             settings = settings.changed(outcome.changes)
         else:
             update = partial(self.update, timeout_s=EDIT_TIMEOUT_S, sender=gateway["id"])
             outcome, settings = commit(update, file.plan, is_trial=False), self._keeper.current
-        return self._response(settings, file.kind, new) | {"objections": outcome.objections}
+        return self._response(call, settings, file.kind, listed) | {"objections": outcome.objections}
 
     def _await_all(self, kind: str, *, preview: Changes | None = None, revision: int = 0, sender: str = "") -> None:
         """Wait briefly until the gateways of all members, except `sender`, have applied a preview or a revision."""
@@ -178,7 +193,9 @@ def _is_gateway(caller: Caller) -> bool:
 
 def _checked(listed: dict[str, Any]) -> dict[str, str]:
     """A malformed fingerprint in the log would stop every member, or name a user's key."""
-    pattern = f"[0-9a-f]{{{2 * FINGERPRINT_BYTES}}}"
-    if not all(re.fullmatch(pattern, str(each)) for each in listed.values()):
-        raise ConfigError("a fingerprint is malformed")
-    return {name: str(each) for name, each in listed.items()}
+    with suppress(TypeError):
+        if {*map(len, listed.values())} <= {2 * FINGERPRINT_BYTES} and re.fullmatch(
+            "[0-9a-f]*", "".join(listed.values())
+        ):
+            return listed
+    raise ConfigError("a fingerprint is malformed")

@@ -92,6 +92,7 @@ async def serve(
 ) -> None:
     """Run the jobs until one ends or the key is revoked, with cancel-on-disconnect if requested. Raises HttpError."""
     async with AsyncExitStack() as stack:
+        stack.enter_context(venue.keeping_logon(caller.owner))
         for job in jobs:
             stack.callback(job.close)  # in case it is never started
         if trader is not None and (grace := socket.query_params.get(GRACE)) is not None:

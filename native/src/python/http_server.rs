@@ -165,7 +165,8 @@ impl Dispatcher {
     }
 
     fn add_session(&mut self, slot: Slot, tracker: Py<OrderTracker>) {
-        self.sessions.by_slot.insert(slot, Session { tracker, is_watched: false, epoch: 0 });
+        let session = Session { tracker, is_watched: false, epoch: 0, is_used: false, keys: Default::default() };
+        self.sessions.by_slot.insert(slot, session);
     }
 
     fn remove_session(&mut self, slot: Slot) {
@@ -178,13 +179,18 @@ impl Dispatcher {
 
     fn grant(&mut self, route: Route, throttles: [Py<Throttle>; 2]) {
         let (api_key, slot) = route;
-        if self.sessions.by_slot.contains_key(&slot) {
+        if let Some(session) = self.sessions.by_slot.get_mut(&slot) {
+            session.keys.insert(api_key);
             self.sessions.grants.insert(api_key, Grant { slot, throttles });
         }
     }
 
     fn revoke_grant(&mut self, api_key: [u8; 32]) {
         self.sessions.grants.remove(&api_key);
+    }
+
+    fn take_used(&mut self) -> Vec<Slot> {
+        self.sessions.take_used()
     }
 
     fn revoke_grants(&mut self) {

@@ -186,8 +186,10 @@ impl LedgerHandle {
         replica: &ReplicaHandle,
         user: UserName,
         is_gateway: bool,
+        prefixes: &[u8],
     ) -> Rows<'py> {
-        let rows = self.call_with(py, replica, |ledger, replica| sessions::rows(ledger, replica, user, is_gateway))?;
+        let rows =
+            self.call_with(py, replica, |ledger, replica| sessions::rows(ledger, replica, user, is_gateway, prefixes))?;
         Ok(row_bytes(py, &rows))
     }
 

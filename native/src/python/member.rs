@@ -7,7 +7,7 @@ use super::journal::file_call;
 use super::node::{NoticeFields, notices};
 use super::node_config::{NodeConfig, NodeParts};
 use super::replica::ReplicaHandle;
-use super::settings::{SettingsFields, settings_fields};
+use super::settings::SettingsFields;
 use crate::sequencer::replica::State;
 use cluster::config::{ClusterConfig, ClusterId, EpochConfig, MemberId};
 use cluster::consensus::StoredLog;
@@ -23,14 +23,14 @@ use journal::rebuild::{LostBlocks, salvageable_blocks};
 use journal::recovery::recover;
 use journal_io::WalFiles;
 use pyo3::prelude::*;
-use sequencer::ingress::credentials::{Credential, CredentialRules};
+use pyo3::pybacked::PyBackedBytes;
+use sequencer::ingress::credentials::CredentialRules;
 use sequencer::log::end::LogEnd;
 use sequencer::node::addresses::MemberAddresses;
 use sequencer::replica::Replica;
 use sequencer::replica::settings::SettingChanges;
 use sequencer_io::error::Error;
-use std::collections::BTreeSet;
-use std::mem::ManuallyDrop;
+use std::mem::{ManuallyDrop, take};
 use std::sync::atomic::Ordering;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
@@ -126,8 +126,8 @@ struct Progress {
     enforced_revision: u64,
 }
 
-/// The fields of [`CredentialRules`].
-type RuleFields = (BTreeSet<[u8; 20]>, BTreeSet<[u8; 12]>, BTreeSet<Credential>);
+/// The arguments of [`CredentialRules::from_bytes`].
+type RuleFields = (PyBackedBytes, PyBackedBytes, PyBackedBytes);
 
 /// A line for the member's log: warning flag, text, detail, term and leader.
 type EventFields = (bool, &'static str, String, u64, MemberId);
@@ -217,7 +217,7 @@ impl MemberHandle {
     ) -> PyResult<()> {
         let timeout = Duration::from_millis(timeout_ms);
         let (revoked, pinned, allowed) = rules;
-        let rules = CredentialRules { revoked, pinned, allowed };
+        let rules = CredentialRules::from_bytes(&revoked, &pinned, &allowed);
         let session_expiry_ns = config.session_expiry_ns;
         self.call(py, |member| {
             config.user_list().map(|list| {
@@ -226,10 +226,10 @@ impl MemberHandle {
         })
     }
 
-    fn settings(&self, py: Python<'_>) -> PyResult<SettingsFields> {
+    fn take_setting_changes(&self, py: Python<'_>) -> PyResult<SettingsFields> {
         self.call(py, |member| {
-            let progress = member.control.progress();
-            Ok(settings_fields(&progress.settings, progress.removed_users.clone()))
+            let mut progress = member.control.progress();
+            Ok((progress.settings.revision, take(&mut progress.setting_changes), progress.removed_users.clone()))
         })
     }
 

@@ -80,6 +80,8 @@ mod cluster;
 mod market;
 #[path = "parts/publish.rs"]
 mod publish;
+#[path = "parts/sessions.rs"]
+mod sessions;
 
 /// Builds the vector of `DefineInstrument` or `InstrumentDefined`, which have the same fields.
 macro_rules! instrument_vector {
@@ -451,6 +453,7 @@ fn follow_protocol() -> Vec<Vector> {
         vector!(fix_sessions_request_codec::FixSessionsRequest, FixSessionsRequestEncoder, FixSessionsRequestDecoder, {
             correlation_id: 99, proof: &HASH, user: b"desk\0\0\0\0\0\0\0\0\0\0\0\0",
         }),
+        sessions::REQUEST,
         vector!(checkpoint_request_codec::CheckpointRequest, CheckpointRequestEncoder, CheckpointRequestDecoder, {
             correlation_id: 99, last_event: 8, session: 9, proof: &HASH, user: b"desk\0\0\0\0\0\0\0\0\0\0\0\0",
         }),

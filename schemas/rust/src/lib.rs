@@ -61,6 +61,7 @@ pub mod follow_position_codec;
 pub mod follow_request_codec;
 pub mod funds_chunk_codec;
 pub mod funds_request_codec;
+pub mod gateway_sessions_request_codec;
 pub mod grant_sessions_codec;
 pub mod heartbeat_codec;
 pub mod indicative_codec;

@@ -37,6 +37,14 @@ pub struct CredentialRules {
 }
 
 impl CredentialRules {
+    /// Reads the fields, each from its concatenated items.
+    pub fn from_bytes(revoked: &[u8], pinned: &[u8], allowed: &[u8]) -> Self {
+        fn items<const BYTES: usize>(bytes: &[u8]) -> BTreeSet<[u8; BYTES]> {
+            bytes.chunks(BYTES).filter_map(|item| item.try_into().ok()).collect()
+        }
+        Self { revoked: items(revoked), pinned: items(pinned), allowed: items(allowed) }
+    }
+
     /// Returns true if any of the credentials is revoked.
     pub fn refuses(&self, credentials: &[Credential]) -> bool {
         credentials.iter().any(|credential| {

@@ -117,6 +117,8 @@ struct Overlay {
 pub struct Intake {
     overlays: ById<Overlay>,
     attached: ByConnection,
+    /// The client instance and the id of each session that has logged on at this leader.
+    by_instance: BTreeSet<(u64, u32)>,
     /// Half-open range of ids available for new sessions.
     ids: (u32, u32),
     /// Unexpired sessions per user and tenant.
@@ -134,7 +136,7 @@ impl Intake {
             names.extend(session.name.as_ref().map(|name| ((session.owner, **name), id)));
         }
         let (overlays, attached) = (sessions.map(Overlay::from_executed), ByConnection::default());
-        Self { overlays, attached, ids, usage, names, stopped: false }
+        Self { overlays, attached, by_instance: BTreeSet::new(), ids, usage, names, stopped: false }
     }
 
     /// Attaches the logons that are open in `sessions` to [`INHERITED`].
@@ -245,6 +247,8 @@ impl Intake {
         }
         overlay.principals = claim.principals();
         overlay.epoch += 1;
+        self.by_instance.remove(&(overlay.instance, session));
+        self.by_instance.insert((claim.instance, session));
         overlay.instance = claim.instance;
         overlay.refused = None;
         overlay.others_refused = None;
@@ -271,6 +275,7 @@ impl Intake {
         overlay.principals = claim.principals();
         overlay.refused = None;
         overlay.others_refused = None;
+        self.by_instance.insert((claim.instance, claim.session));
         self.attached.transfer(claim.session, replaced, connection);
         Some(Attached { session: claim.session, epoch: overlay.epoch, replaced, is_moved: true })
     }
@@ -311,8 +316,8 @@ impl Intake {
 
     /// Returns the session to which the claim's client instance is logged on over `connection`.
     pub fn held_by(&self, connection: ConnectionId, claim: &Claim) -> Option<u32> {
-        let is_held = |overlay: &Overlay| overlay.instance == claim.instance;
-        let mut sessions = self.attached.iter().filter(|(holder, _)| *holder == connection).map(|(_, session)| session);
+        let is_held = |overlay: &Overlay| overlay.connection == connection;
+        let mut sessions = self.by_instance.range((claim.instance, 0)..=(claim.instance, u32::MAX)).map(|(_, id)| *id);
         sessions.find(|session| self.overlays.get(*session).is_some_and(is_held))
     }
 
@@ -339,10 +344,10 @@ impl Intake {
 
     /// Expires a session. Returns false if it is attached, has logged on after `epoch`, or has already expired.
     pub fn expire(&mut self, session: u32, epoch: u32) -> bool {
-        let (holder, name) = match self.overlays.get_mut(session) {
-            Some(overlay) if overlay.connection == 0 && overlay.epoch == epoch => (overlay.holder, overlay.name.take()),
-            _ => return false,
-        };
+        let is_detached = |overlay: &&mut Overlay| overlay.connection == 0 && overlay.epoch == epoch;
+        let Some(overlay) = self.overlays.get_mut(session).filter(is_detached) else { return false };
+        let (holder, name) = (overlay.holder, overlay.name.take());
+        self.by_instance.remove(&(overlay.instance, session));
         if let Some(name) = name {
             self.names.remove(&(holder.user, *name));
         }

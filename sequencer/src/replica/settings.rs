@@ -25,6 +25,34 @@ pub struct Settings {
     pub entries: BTreeMap<SettingName, Vec<u8>>,
 }
 
+impl Settings {
+    /// Makes this copy equal to `newer`, and returns the changes.
+    pub fn follow(&mut self, newer: &Self) -> SettingChanges {
+        let (mut changes, mut own) = (Vec::new(), self.entries.iter().peekable());
+        for (name, value) in &newer.entries {
+            while let Some((deleted, _)) = own.next_if(|(other, _)| *other < name) {
+                changes.push((*deleted, Vec::new()));
+            }
+            if own.next_if(|(other, _)| *other == name).is_none_or(|(_, old)| old != value) {
+                changes.push((*name, value.clone()));
+            }
+        }
+        changes.extend(own.map(|(deleted, _)| (*deleted, Vec::new())));
+        if 2 * changes.len() > newer.entries.len() {
+            self.entries = newer.entries.clone(); // quicker than as many insertions
+        } else {
+            for (name, value) in &changes {
+                match value.is_empty() {
+                    true => self.entries.remove(name),
+                    false => self.entries.insert(*name, value.clone()),
+                };
+            }
+        }
+        self.revision = newer.revision;
+        changes.into_iter().collect()
+    }
+}
+
 /// The fields of a `ChangeSetting`.
 pub(crate) struct SettingPart {
     name: SettingName,

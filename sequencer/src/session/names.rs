@@ -4,7 +4,7 @@ use crate::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader};
 use crate::session::users::UserName;
 use messages::ReadBuf;
 use messages::open_session_codec::OpenSessionDecoder;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Zero-padded UTF-8 text. Names are scoped to a user.
 pub type SessionName = [u8; 64];
@@ -59,3 +59,37 @@ pub(crate) fn non_empty(name: SessionName) -> Option<SessionName> {
 
 /// Session ids by user and name.
 pub(crate) type Names = BTreeMap<(UserName, SessionName), u32>;
+
+/// The named sessions by *key*: the name and then the owner, each with one zero byte in place of its padding.
+#[derive(Default)]
+pub(crate) struct NameIndex(BTreeSet<(Box<[u8]>, u32)>);
+
+impl NameIndex {
+    pub fn insert(&mut self, id: u32, name: Option<&SessionName>, owner: &UserName) {
+        self.0.extend(name.map(|name| (key_of(name, owner), id)));
+    }
+
+    pub fn remove(&mut self, id: u32, name: Option<&SessionName>, owner: &UserName) {
+        if let Some(name) = name {
+            self.0.remove(&(key_of(name, owner), id));
+        }
+    }
+
+    /// Returns the ids of the sessions whose key begins with one of the prefixes, ascending.
+    pub fn find(&self, prefixes: &[&[u8]]) -> Vec<u32> {
+        let (mut prefixes, mut ids) = (prefixes.to_vec(), Vec::new());
+        prefixes.sort_unstable();
+        prefixes.dedup_by(|longer, shorter| longer.starts_with(shorter));
+        for prefix in prefixes {
+            let later = self.0.range((Box::from(prefix), 0)..);
+            ids.extend(later.take_while(|(key, _)| key.starts_with(prefix)).map(|(_, id)| *id));
+        }
+        ids.sort_unstable();
+        ids
+    }
+}
+
+fn key_of(name: &SessionName, owner: &UserName) -> Box<[u8]> {
+    let parts = [&name[..], &owner[..]].into_iter();
+    parts.flat_map(|text| text.iter().copied().take_while(|byte| *byte != 0).chain([0])).collect()
+}

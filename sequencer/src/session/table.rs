@@ -6,7 +6,7 @@ use crate::log::frame::CommandFrame;
 use crate::quota::QuotaStatus;
 use crate::session::drop_copies::DropCopies;
 use crate::session::gateway_numbers::GatewayNumbers;
-use crate::session::names::SessionName;
+use crate::session::names::{NameIndex, SessionName};
 use crate::session::outcome::Outcome;
 use crate::session::position_digest::PositionDigest;
 use crate::session::tenants::{ClientTag, QuotaHolder, Tenant};
@@ -147,6 +147,7 @@ impl Session {
 #[derive(Default)]
 pub struct Sessions {
     by_id: ById<Session>,
+    by_name: NameIndex,
     /// Detach time and id of each detached session.
     detached: BTreeSet<(i64, u32)>,
     copies: DropCopies,
@@ -205,6 +206,12 @@ impl Sessions {
         self.by_id.iter()
     }
 
+    /// Returns the ids of the named sessions whose key begins with one of the prefixes, ascending. A key is the name, a
+    /// zero byte, the owner and a zero byte.
+    pub fn find_named(&self, prefixes: &[&[u8]]) -> Vec<u32> {
+        self.by_name.find(prefixes)
+    }
+
     /// Iterates over the sessions by ascending id, mutably.
     pub(crate) fn values_mut(&mut self) -> impl Iterator<Item = &mut Session> {
         self.by_id.iter_mut().map(|(_, session)| session)
@@ -226,6 +233,7 @@ impl Sessions {
             if session.is_detached() {
                 self.detached.insert((session.detached_ns, id));
             }
+            self.by_name.insert(id, session.name.as_deref(), &session.owner);
             self.by_id.push(id, session);
         }
         has_capacity
@@ -276,6 +284,7 @@ impl Sessions {
     /// logon's roles do not allow are ended. Returns false if the logon is invalid.
     pub fn open(&mut self, id: u32, epoch: u32, instance: u64, user: User, name: Option<SessionName>) -> bool {
         if id == self.next_id() && self.count() < SESSION_QUOTA.max {
+            self.by_name.insert(id, name.as_ref(), &user.name);
             let name = name.map(Box::new);
             self.by_id.push(id, Session { owner: user.name, name, next_number: 1, ..Session::default() });
         }
@@ -348,7 +357,7 @@ impl Sessions {
         }
         self.detached.remove(&(session.detached_ns, id));
         session.expired = true;
-        session.name = None;
+        self.by_name.remove(id, session.name.take().as_deref(), &session.owner);
         session.outcomes = VecDeque::new();
         session.closed = BTreeMap::new();
         self.copies.forget(id);

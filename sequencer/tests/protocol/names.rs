@@ -50,6 +50,11 @@ fn a_name_finds_its_session_after_a_restart_and_a_snapshot_and_is_scoped_to_a_us
     let session_name =
         |replica: &Replica| replica.sessions().get(first.session).and_then(|session| session.name.clone());
     assert_eq!(session_name(&loaded).as_deref(), Some(&name("Zürich")));
+    for sessions in [replica.sessions(), loaded.sessions()] {
+        assert_eq!(sessions.find_named(&["Zürich\0\0".as_bytes()]), [first.session]);
+        assert_eq!(sessions.find_named(&["Zürich\0a\0".as_bytes(), b"G"]), [other.session, other_user.session]);
+        assert_eq!(sessions.find_named(&["Zü".as_bytes(), b"Z", b"Z", b"Gen\0"]), [first.session, other_user.session]);
+    }
 }
 
 #[test]
@@ -65,6 +70,8 @@ fn before_version_7_a_named_session_expires_and_its_name_is_free_again() {
     }
     let second = node.sequencer.open_session(named("desk", 1), CONNECTION).expect("a new session");
     assert_ne!(second.session, first.session);
+    node.settle();
+    assert_eq!(node.sequencer.replica().sessions().find_named(&[b"desk"]), [second.session]);
 }
 
 /// A logon with `yields` is refused if another instance holds the session, instead of taking it over.

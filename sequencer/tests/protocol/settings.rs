@@ -4,7 +4,7 @@ use crate::harness::TestSequencer;
 use engine::logic::SETTINGS;
 use messages::durability::Durability;
 use sequencer::replica::Replica;
-use sequencer::replica::settings::SettingChanges;
+use sequencer::replica::settings::{SettingChanges, Settings};
 
 fn changes(values: &[(u8, usize)]) -> SettingChanges {
     values.iter().map(|&(name, length)| ([name; 64], (0..length).map(|byte| (byte % 251) as u8).collect())).collect()
@@ -29,6 +29,17 @@ fn entries_of_any_length_are_set_replaced_and_deleted() {
     assert_eq!(entries(&replayed), changes(&[(2, 112), (3, 113), (4, 7)]));
     assert_eq!(replayed.settings().revision, replayed.position().seq);
     assert_eq!(replayed.state_hash(), node.sequencer.replica().state_hash());
+}
+
+#[test]
+fn a_copy_follows_the_settings_and_returns_only_their_changes() {
+    let (mut node, mut copy) = (TestSequencer::new(Durability::Fsync), Settings::default());
+    let many = Vec::from_iter((2..20).map(|name| (name, 5)));
+    for values in [&many[..], &[(2, 0), (5, 6), (7, 0), (19, 0)], &[(1, 1), (7, 1), (30, 1)]] {
+        change(&mut node, values);
+        assert_eq!(copy.follow(node.sequencer.replica().settings()), changes(values));
+        assert_eq!(&copy, node.sequencer.replica().settings());
+    }
 }
 
 #[test]

@@ -12,7 +12,7 @@ import re
 import tomllib
 import unicodedata
 from collections.abc import Callable, Collection, Iterable, Mapping
-from dataclasses import MISSING, dataclass, fields
+from dataclasses import MISSING, dataclass, fields, is_dataclass
 from enum import Enum
 from functools import cache
 from numbers import Integral, Real
@@ -24,6 +24,7 @@ from pydantic_core import CoreSchema, SchemaValidator, ValidationError, core_sch
 
 from seriatim._common.numbers import U64_MAX
 from seriatim._common.text_files import open_text
+from seriatim._common.toml_runs import parse_toml
 from seriatim.errors import ConfigError
 
 T = TypeVar("T")
@@ -86,9 +87,8 @@ def _schema(kind: Any) -> CoreSchema:
         return convert_first(_to_int, core_schema.int_schema(strict=True, ge=bounds.minimum, le=bounds.maximum))
     if origin is not None or not isinstance(kind, type):
         return core_schema.any_schema()  # the class checks other generic types itself
-    return convert_first(
-        lambda value: _to_scalar(value, kind), core_schema.is_instance_schema(Real if kind is float else kind)
-    )
+    instance = core_schema.is_instance_schema(Real if kind is float else kind)
+    return instance if is_dataclass(kind) else convert_first(lambda value: _to_scalar(value, kind), instance)
 
 
 def _to_list(value: Any) -> Any:
@@ -137,7 +137,7 @@ def read_toml(path: Path, read: Callable[[dict[str, Any]], T]) -> T:
     except OSError as error:
         raise ConfigError(f"{path} cannot be read: {error.strerror}") from None
     try:
-        return read(tomllib.loads(text))
+        return read(parse_toml(text))
     except tomllib.TOMLDecodeError as error:
         raise ConfigError(f"{path} is not valid TOML: {error}{_non_ascii_hint(text, error)}") from None
     except (ConfigError, OSError) as error:
@@ -193,6 +193,11 @@ def named_tables(table: Mapping[str, Any], key: str) -> Iterable[tuple[str, Any]
     if not isinstance(subtables, dict) or not all(isinstance(subtable, dict) for subtable in subtables.values()):
         raise ConfigError(f"each {key} must be a table with a name: [{key}.NAME]")
     return subtables.items()
+
+
+def typed_tables(table: Mapping[str, Any], key: str, *context: object) -> dict[str, tuple[Any, ...]]:
+    """The `named_tables` for a `DerivedTable`: each with `context`, and with its types, because `true` equals `1`."""
+    return {name: (each, *context, *map(type, each.values())) for name, each in named_tables(table, key)}
 
 
 def check_reloadable(old: Any, new: Any, reloadable: Collection[str]) -> None:

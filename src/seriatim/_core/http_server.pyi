@@ -60,6 +60,8 @@ class Dispatcher:
     def grant(self, route: _Route, throttles: tuple[Throttle, Throttle]) -> None:
         """Let a key's orders bypass the application, within its limits of requests and of orders."""
 
+    def take_used(self) -> list[int]:
+        """The slots of the sessions whose grants have sent commands since the last call."""
     def revoke_grant(self, api_key: bytes) -> None: ...
     def revoke_grants(self) -> None: ...
     def send_batch(self, slot: int, tracker: OrderTracker, batch: int) -> tuple[int, int]:

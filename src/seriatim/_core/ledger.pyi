@@ -69,7 +69,7 @@ class Ledger:
     def unconfirmed(self, replica: Replica) -> list[tuple[int, str, int, int]]:
         """The fields of `UnconfirmedSession`, for each FIX session with reports that its client has not confirmed."""
 
-    def gateway_sessions(self, replica: Replica, user: bytes, is_gateway: bool) -> bytearray:
+    def gateway_sessions(self, replica: Replica, user: bytes, is_gateway: bool, prefixes: bytes) -> bytearray:
         """The FIX and HTTP sessions that the user may log on to, as `GATEWAY_SESSION` rows."""
 
     def orders(self) -> bytearray:

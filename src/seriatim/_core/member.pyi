@@ -48,14 +48,16 @@ class Member:
         """Replace the ids and addresses of the members."""
 
     def replace_users(
-        self, config: dict[str, Any], rules: tuple[set[bytes], ...], digest: int, revision: int, timeout_ms: int
+        self, config: dict[str, Any], rules: tuple[bytes, ...], digest: int, revision: int, timeout_ms: int
     ) -> None:
         """Pass the users and assignments in `config` to the agent, and wait up to the timeout until they apply. The
         member leads only while `revision` is that of the log's settings.
         """
 
-    def settings(self) -> tuple[int, dict[bytes, bytes], list[bytes]]:
-        """Like `Replica.settings`. The removed users are known only while the revision is 0."""
+    def take_setting_changes(self) -> tuple[int, dict[bytes, bytes], list[bytes]]:
+        """Like `Replica.settings`, with only the entries that have changed since the last call; a deleted one is empty.
+        The removed users are known only while the revision is 0.
+        """
 
     def propose(self, revision: int, changes: dict[bytes, bytes]) -> None:
         """Propose new sealed values. They are dropped unless the member leads, and the settings have this revision."""

@@ -1,12 +1,14 @@
 """An operator's change, and the files that it writes. Repeating a change has no further effect."""
 
+import tomllib
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Literal
 from urllib.parse import quote
 
-from seriatim._common.text_files import open_text
+from seriatim._common.text_files import read_text
+from seriatim._common.toml_runs import FoldedText
 from seriatim._common.validation import path_in, read_toml
 from seriatim._reload.toml_edit import with_replaced, with_string, with_table, without_table
 from seriatim.auth.keys import read_key, retiring_file
@@ -46,19 +48,28 @@ class Change:
         if self.target == "key":
             return self.key_writes(file)
         parent = GATEWAY_TABLES[self.target][:1] if self.target in GATEWAY_TABLES else ()
-        entries = read_toml(file, lambda document: document.get(parent[0], {}) if parent else document)
+        folded, entries = self.read_entries(file)
         if not isinstance(entries, dict) or not isinstance(entries.get(self.name, {}), dict):
             raise ConfigError("the entries must be tables; fix the file")
         if self.name not in entries and self.action != "add":
             raise UnknownName(f"there is no entry {self.name!r}")
-        with open_text(file) as stream:
-            text = stream.read()
+        text = folded.text
         if self.action == "change":
             table = {name: each for name, each in (entries[self.name] | self.table).items() if each is not None}
-            return {file: with_replaced(text, [*parent, self.name], table).encode()}
+            return {file: folded.unfold(with_replaced(text, [*parent, self.name], table)).encode()}
         if self.target == "users":
-            return self._user_writes(file, text, entries.get(self.name))
-        return {file: self._gateway_text(text, entries).encode()}
+            return self._user_writes(file, folded.unfold(text), entries.get(self.name))
+        return {file: folded.unfold(self._gateway_text(text, entries)).encode()}
+
+    def read_entries(self, file: Path) -> tuple[FoldedText, Any]:
+        """The text of the target's `file` and its entries, of which others may be folded. Raises ConfigError."""
+        try:
+            folded = FoldedText(read_text(file), self.name)
+            document = tomllib.loads(folded.text)
+        except (OSError, tomllib.TOMLDecodeError) as error:
+            read_toml(file, dict)  # its error names the line
+            raise ConfigError(f"{file} has changed while it was read; try again") from error
+        return folded, document.get(GATEWAY_TABLES[self.target][0], {}) if self.target in GATEWAY_TABLES else document
 
     def _user_writes(self, file: Path, text: str, entry: dict[str, Any] | None) -> Writes:
         own_name = f"keys/{quote(self.name, safe='')}.key"

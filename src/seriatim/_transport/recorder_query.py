@@ -54,6 +54,8 @@ class RecorderQuery:
     A query that `is_current` reflects all that a cluster has acknowledged before it began: it first asks the leader for
     its seq. That takes a commit, so periodic queries do without it. With `asks_node`, it also asks a node that is not
     known as a cluster's: a `relaxed` one acknowledges commands before its journal has them.
+
+    A recorder before `schema_version_min` is left, unless `older` has a conversion of the request, and its trailer.
     """
 
     def __init__(
@@ -68,8 +70,9 @@ class RecorderQuery:
         is_current: bool = False,
         asks_node: bool = False,
         schema_version_min: int = 0,
+        older: tuple[Callable[[Any], Request], bytes] | None = None,
     ) -> None:
-        self._asks_node, self._schema_version_min = asks_node, schema_version_min
+        self._asks_node, self._schema_version_min, self._older = asks_node, schema_version_min, older
         self._discovery, self._is_current = Discovery(config), is_current
         self._leader: NodeQuery | None = None
         self._seq = 0
@@ -206,8 +209,12 @@ class RecorderQuery:
     def _encode(self, correlation_id: int, nonce: bytes) -> bytes:
         self._end_seq = None
         seq = SEQ_TRAILER.pack(SEQ_MARK, self._seq) if self._seq and self.schema_version >= SCHEMA_VERSION_MIN else b""
+        request = self._request
         trailer = self._trailer(self.schema_version) if callable(self._trailer) else self._trailer
-        return signed_request(self._config.key, self._request, correlation_id, nonce) + seq + trailer
+        if self._older is not None and self.schema_version < self._schema_version_min:
+            convert = self._older[0]
+            request, trailer = (lambda *fields: convert(self._request(*fields))), self._older[1]
+        return signed_request(self._config.key, request, correlation_id, nonce) + seq + trailer
 
     def _connect(self, now: float) -> None:
         if self._pool is not None:
@@ -225,7 +232,7 @@ class RecorderQuery:
             idle = self._pool.acquire(channel) if self._pool is not None else None
             steps = self._use(idle or RecorderConnection.for_client(self._config, channel, self._on_message))
         timeout_message = next(steps, None)
-        if 0 < self.schema_version < self._schema_version_min:
+        if 0 < self.schema_version < self._schema_version_min and self._older is None:
             self._leave_old_recorder()
         elif timeout_message is None:
             self._connecting, self._received_at = None, now
@@ -331,15 +338,11 @@ def query_rows(
     what: str,
     request: MakeRequest,
     *layouts: np.dtype,
-    pool: RecorderConnectionPool | None = None,
-    trailer: Trailer = b"",
     check: Callable[[], None] = lambda: None,
-    is_current: bool = True,
+    **options: Any,
 ) -> tuple[Any, np.ndarray]:
     """Like `query_chunks`, but return the rows, in that one of the `layouts` which the recorder has sent."""
-    header, data = query_chunks(
-        config, what, request, lambda it: it.rows_left, pool=pool, trailer=trailer, check=check, is_current=is_current
-    )
+    header, data = query_chunks(config, what, request, lambda it: it.rows_left, check=check, **options)
     if (row := next((each for each in layouts if each.itemsize == header.row_bytes), None)) is None:
         raise _refusal_error(what, FollowEnd.UNSUPPORTED_VERSION)
     return header, np.frombuffer(data, row)

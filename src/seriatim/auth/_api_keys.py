@@ -4,12 +4,14 @@ import hashlib
 import json
 import re
 import secrets
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
 from pathlib import Path
 from typing import Annotated, Any
 
-from seriatim._common.validation import Range, check_types, from_table
+from seriatim._common.deltas import DerivedTable
+from seriatim._common.validation import Range, check_types, from_table, typed_tables
 from seriatim.auth.users import check_user_name
 from seriatim.errors import ConfigError
 
@@ -62,6 +64,16 @@ def read_api_key(folder: Path, name: str, table: dict[str, Any]) -> ApiKey:
     if not key.scopes:
         raise ConfigError(f"[key.{name}]: scopes is empty; list some of {', '.join(Scope)}")
     return key
+
+
+def read_api_keys(document: Mapping[str, Any]) -> list[ApiKey]:
+    """Parse all tables [key.NAME]. Raises ConfigError."""
+    return [*_api_keys(typed_tables(document, "key")).values()]
+
+
+@DerivedTable
+def _api_keys(name: str, typed: tuple[Any, ...]) -> ApiKey:
+    return read_api_key(Path(), name, typed[0])
 
 
 def new_secret() -> str:

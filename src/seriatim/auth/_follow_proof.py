@@ -9,6 +9,7 @@ from seriatim.schemas import (
     FixSessionsRequest,
     FollowRequest,
     FundsRequest,
+    GatewaySessionsRequest,
     InstrumentsRequest,
     NamedSessionsRequest,
     OrdersRequest,
@@ -26,6 +27,7 @@ Request = (
     | CheckpointRequest
     | FixSessionsRequest
     | StatementRequest
+    | GatewaySessionsRequest
     | FundsRequest
 )
 

@@ -1,7 +1,8 @@
 """Queries a recorder for a user's named sessions."""
 
-from collections.abc import Callable
-from typing import NamedTuple
+from collections.abc import Callable, Iterable
+from os.path import commonprefix
+from typing import Any, NamedTuple
 
 import numpy as np
 
@@ -10,7 +11,7 @@ from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim._transport.recorder_query import query_rows
 from seriatim._transport.session_claim import NO_TAG
 from seriatim.config import ClientConfig
-from seriatim.schemas import FixSessionsRequest, NamedSessionsRequest
+from seriatim.schemas import Boolean, FixSessionsRequest, GatewaySessionsRequest, NamedSessionsRequest
 
 NAMED_SESSION = np.dtype([("session", "<u4"), ("has_orders", "<u4"), ("name", "S64"), ("tag", "V16")])
 """A row of the recorder's reply to a `NamedSessionsRequest`."""
@@ -25,6 +26,12 @@ FIX_SESSION = np.dtype(
 """A row of the recorder's reply to a `FixSessionsRequest`."""
 GATEWAYS_TRAILER = b"gateways"
 """Appended to a `FixSessionsRequest` to get `GATEWAY_SESSION` rows, which include the HTTP sessions."""
+SCHEMA_VERSION_MIN = 8
+"""Recorders of earlier schema versions do not know a `GatewaySessionsRequest`."""
+PAGE_BYTES = 900
+"""The prefixes in one request, which must fit into a datagram."""
+PAGES_MAX = 32
+"""Further round trips would take longer than one response with all sessions."""
 WATCH_INTERVAL_S = 0.04
 """Minimum time between the starts of two queries that wait for a change. It bounds the load on a busy recorder."""
 GATEWAY_SESSION = np.dtype(
@@ -82,39 +89,92 @@ def decode_sessions(rows: np.ndarray) -> list[GatewaySession]:
     ]
 
 
-def watch_trailer(rows: np.ndarray) -> bytes:
-    """Return the trailer with which a recorder holds its response for a while, if it would only repeat `rows`."""
-    return GATEWAYS_TRAILER + crc32c(rows.tobytes()).to_bytes(4, "little")
+def session_key(name: str, owner: str) -> str:
+    """Return the text by whose prefixes a session is selected."""
+    return f"{name}\0{owner}\0"
+
+
+def checksum_of(rows: np.ndarray) -> int:
+    """Return the checksum with which a recorder holds its response for a while, if it would only repeat `rows`."""
+    return crc32c(rows.tobytes())
+
+
+def watch_trailer(checksum: int) -> bytes:
+    """Return the trailer that passes `checksum_of` with a `FixSessionsRequest`."""
+    return GATEWAYS_TRAILER + checksum.to_bytes(4, "little")
+
+
+def prefix_pages(prefixes: Iterable[str], pages_max: int) -> list[bytes]:
+    """Return the `prefixes` field of each request. No two select the same session."""
+    pages, last = list[bytes](), None
+    for prefix in (encoded := sorted(each.encode()[:PAGE_BYTES] for each in prefixes)):
+        if last is not None and prefix.startswith(last):
+            continue
+        last = prefix
+        if pages and len(pages[-1]) + len(prefix) < PAGE_BYTES:
+            pages[-1] += b"\n" + prefix
+        else:
+            pages.append(prefix)
+    return pages if len(pages) <= pages_max else [bytes(commonprefix(encoded))]  # noqa: RUF071 - they are no paths
+
+
+class SessionsRequest:
+    """The request for one of the `prefix_pages`. With a `checksum` it waits for a change, and need not be current."""
+
+    def __init__(self, user: str, page: bytes, checksum: int | None) -> None:
+        self._user, self._page, self._checksum = user, page, checksum
+        self.selects_all = False
+        """True if it has gone to an older recorder, which cannot select."""
+
+    def __call__(self, correlation_id: int, proof: bytes) -> GatewaySessionsRequest:
+        """See `MakeRequest`."""
+        self.selects_all = False
+        return GatewaySessionsRequest(
+            correlation_id=correlation_id,
+            proof=proof,
+            user=self._user,
+            crc=self._checksum or 0,
+            awaits_change=Boolean(self._checksum is not None),
+            prefixes=self._page,
+        )
+
+    def options(self) -> dict[str, Any]:
+        """The keywords of its `RecorderQuery`."""
+        older = self._for_older, GATEWAYS_TRAILER if self._checksum is None else watch_trailer(self._checksum)
+        return {"is_current": self._checksum is None, "schema_version_min": SCHEMA_VERSION_MIN, "older": older}
+
+    def _for_older(self, request: GatewaySessionsRequest) -> FixSessionsRequest:
+        self.selects_all = True
+        return FixSessionsRequest(correlation_id=request.correlation_id, proof=bytes(request.proof), user=self._user)
 
 
 def gateway_rows(
-    config: ClientConfig, pool: RecorderConnectionPool | None, check: Callable[[], None], trailer: bytes
+    config: ClientConfig,
+    pool: RecorderConnectionPool | None,
+    check: Callable[[], None],
+    prefixes: Iterable[str],
+    checksum: int | None = None,
 ) -> np.ndarray:
-    """Like `gateway_sessions`, but return `GATEWAY_SESSION` rows."""
-
-    def request(correlation_id: int, proof: bytes) -> FixSessionsRequest:
-        return FixSessionsRequest(correlation_id=correlation_id, proof=proof, user=config.user)
-
-    layouts = GATEWAY_SESSION, FIX_SESSION
-    _, rows = query_rows(
-        config,
-        "the sessions",
-        request,
-        *layouts,
-        pool=pool,
-        trailer=trailer,
-        check=check,
-        is_current=trailer == GATEWAYS_TRAILER,
-    )
-    return rows if rows.dtype == GATEWAY_SESSION else np.empty(0, GATEWAY_SESSION)
+    """Like `gateway_sessions`, but return `GATEWAY_SESSION` rows, or an empty `FIX_SESSION` array from a recorder that
+    lacks those.
+    """
+    parts = [np.empty(0, GATEWAY_SESSION)]
+    for page in prefix_pages(prefixes, PAGES_MAX):
+        request, layouts = SessionsRequest(config.user, page, checksum), (GATEWAY_SESSION, FIX_SESSION)
+        _, rows = query_rows(config, "the sessions", request, *layouts, pool=pool, check=check, **request.options())
+        if request.selects_all:
+            return rows if rows.dtype == GATEWAY_SESSION else rows[:0]
+        parts.append(rows)
+    return np.concatenate(parts)
 
 
 def gateway_sessions(
-    config: ClientConfig, pool: RecorderConnectionPool | None = None, check: Callable[[], None] = lambda: None
+    config: ClientConfig, pool: RecorderConnectionPool | None = None, prefixes: Iterable[str] = ("",)
 ) -> list[GatewaySession]:
-    """The FIX and HTTP sessions that `config.user` may log on to; none from an older recorder. Raises like
-    `named_sessions`."""
-    return decode_sessions(gateway_rows(config, pool, check, GATEWAYS_TRAILER))
+    """The FIX and HTTP sessions that `config.user` may log on to: at least those whose `session_key` has one of the
+    prefixes. Raises like `named_sessions`.
+    """
+    return decode_sessions(gateway_rows(config, pool, lambda: None, prefixes))
 
 
 def named_sessions(config: ClientConfig, pool: RecorderConnectionPool | None = None) -> list[NamedSession]:

@@ -222,7 +222,9 @@ class MemoryCluster:
     def _read(self, request: Request) -> None:
         host, file = request.host, self._declared(request.facts)
         if request.action == "start":
-            self._syncs[host] = FileSync(self._log, self._stores[host], f"host {host}", file)
+            self._syncs[host] = FileSync(
+                self._log, self._stores[host], f"host {host}", file, lambda: self._log.settings
+            )
             self._syncs[host].apply_access(file, is_start=True)
         else:
             self._syncs[host].reload(file)
@@ -234,9 +236,7 @@ class MemoryCluster:
         notes, (kind,), log, is_start = self._notes[request.host], self._kinds, self._log, request.action == "start"
         listed, restorable = fingerprints(request.facts, kind), [] if is_start else notes.dropped
         tables = {own_name(name): public(value) for name, value in self._declared(request.facts).access.items()}
-        edit = OwnFile(
-            kind, "", notes.baseline, listed, notes.view.pins, restorable, notes.waiting, tables, notes.edited(tables)
-        )
+        edit = OwnFile(kind, "", restorable=restorable, **notes.edit(listed, tables, is_whole=is_start))
         log.point(False)
         outcome = commit(
             log.update, replace(edit, place=f"host {request.host}", is_start=is_start).plan, is_trial=False

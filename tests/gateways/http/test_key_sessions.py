@@ -1,5 +1,7 @@
 """Assignment of sessions to HTTP keys without a user, across configuration changes."""
 
+import random
+
 from seriatim._transport.session_claim import NO_TAG
 from seriatim.client._named_sessions import NamedSession
 from seriatim.gateways.http.key_sessions import KeyChanges, assign_sessions, predecessor_of, tag_of
@@ -72,3 +74,28 @@ def test_a_wallet_follows_its_secret_even_if_the_venue_has_stored_no_tag():
     assert reload(ann="a") == reload(ann="rotated") == ["ann"]
     assert reload() == reload(ann="another's") == []
     assert reload(ann="another's", anna="rotated") == ["anna"]
+
+
+def test_leaving_the_settled_keys_out_changes_no_assignment(monkeypatch):
+    for seed in range(100):
+        rng, stored, secrets, quick, whole = random.Random(seed), {}, {}, KeyChanges(), KeyChanges()
+        monkeypatch.setattr(whole, "_settled", lambda _: {})
+        for _ in range(12):
+            name, secret = rng.choice("abcde"), rng.choice("123456 ").strip()
+            secrets = {it: each for it, each in secrets.items() if each != secret} | {name: secret}
+            keys = [
+                ApiKey(name=it, hash=hash_of(each), user="u" * (it + each < "a3"))
+                for it, each in secrets.items()
+                if each
+            ]
+            quick.add(keys)
+            whole.add(keys)
+            if rng.random() < 0.8:
+                sessions = [
+                    NamedSession(number, *each, has_orders=False) for number, each in enumerate(stored.items(), 1)
+                ]
+                arguments = sessions, {2}, whole.affected_tenants(sessions) & {"http a", "http b"}
+                result = quick.assign(*arguments)
+                assert result == whole.assign(*arguments), seed
+                assert quick.erased == whole.erased, seed
+                stored |= {each.name: each.tag for each in result[0].values() if rng.random() < 0.6}

@@ -7,7 +7,6 @@ use sequencer::replica::Replica;
 use sequencer::session::names::SessionName;
 use sequencer::session::tenants::ClientTag;
 use sequencer::session::users::UserName;
-use std::collections::BTreeMap;
 
 /// A `GATEWAY_SESSION` row.
 #[derive(Clone, Copy)]
@@ -32,14 +31,22 @@ pub struct FixSessionRow {
 // SAFETY: a `repr(C)` struct of integers without padding.
 unsafe impl Plain for FixSessionRow {}
 
-/// Returns the FIX and HTTP sessions that the user may log on to, including those that have no event yet.
-pub fn rows(ledger: &FixLedger, replica: &Replica, user: UserName, is_gateway: bool) -> Vec<FixSessionRow> {
-    let states = BTreeMap::from_iter(ledger.gateway_states());
-    let rows = replica.sessions().iter().filter_map(|(id, session)| {
+/// Returns the FIX and HTTP sessions that the user may log on to, including those that have no event yet. `prefixes`
+/// are those of a `GatewaySessionsRequest`.
+pub fn rows(
+    ledger: &FixLedger,
+    replica: &Replica,
+    user: UserName,
+    is_gateway: bool,
+    prefixes: &[u8],
+) -> Vec<FixSessionRow> {
+    let prefixes = Vec::from_iter(prefixes.split(|byte| *byte == b'\n'));
+    let rows = replica.sessions().find_named(&prefixes).into_iter().filter_map(|id| {
+        let (session, stored) = (replica.sessions().get(id)?, ledger.gateway_state(id));
         let name = **session.name.as_ref().filter(|name| name.starts_with(b"FIX") || name.starts_with(b"http"))?;
         let status = replica.engine().user_status(&session.holder().tenant.unwrap_or(session.owner));
         let counted = session.event_count + 2 - session.numbers.counts_from;
-        let state = states.get(&id).filter(|state| state.sequence_start == session.numbers.counts_from);
+        let state = stored.filter(|state| state.sequence_start == session.numbers.counts_from);
         may_log_on(user, is_gateway, session.owner).then(|| FixSessionRow {
             session: id,
             is_connected: session.open.into(),
@@ -51,7 +58,7 @@ pub fn rows(ledger: &FixLedger, replica: &Replica, user: UserName, is_gateway: b
             tag: session.tag,
             last_event_ns: ledger.last_event_ns(id),
             has_orders: replica.engine().has_orders(id).into(),
-            has_unconfirmed: states.get(&id).is_some_and(|state| state.first_unconfirmed().is_some()).into(),
+            has_unconfirmed: stored.is_some_and(|state| state.first_unconfirmed().is_some()).into(),
             is_disabled: status.is_disabled().into(),
             is_killed: status.killed.into(),
             generation: replica.generation(),

@@ -7,7 +7,8 @@ use client_io::shared::AeronLink;
 use engine::rows::EventRow;
 use http_io::client::{OrderEntry, Route};
 use pyo3::prelude::*;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::mem::{replace, take};
 use web::trading::batches::{Batch, BatchId, ClientId, Completed};
 use web::trading::http_request::{KeyHash, OrderHead};
 use web::trading::problem::Problem;
@@ -24,6 +25,10 @@ pub struct Session {
     pub is_watched: bool,
     /// The logon of the last events. Python must confirm cancel-on-disconnect for a new one.
     pub epoch: u32,
+    /// True while its slot is in [`Sessions::used`].
+    pub is_used: bool,
+    /// The keys that have had a grant for it.
+    pub keys: BTreeSet<KeyHash>,
 }
 
 /// A key's permission to trade in a session, and its limits of requests and of orders.
@@ -42,6 +47,8 @@ pub struct Sessions {
     pub results: Vec<(Slot, Option<Vec<ResultFields>>)>,
     /// The ready sessions that Python must poll itself.
     pub unread: Vec<Slot>,
+    /// The sessions that have sent commands since Python last asked.
+    used: Vec<Slot>,
     events: Vec<EventRow>,
 }
 
@@ -76,8 +83,16 @@ impl Sessions {
     }
 
     pub fn remove(&mut self, slot: Slot) {
-        self.by_slot.remove(&slot);
-        self.grants.retain(|_, grant| grant.slot != slot);
+        for key in self.by_slot.remove(&slot).into_iter().flat_map(|session| session.keys) {
+            if self.grants.get(&key).is_some_and(|grant| grant.slot == slot) {
+                self.grants.remove(&key);
+            }
+        }
+    }
+
+    pub fn take_used(&mut self) -> Vec<Slot> {
+        let is_used = |slot: &Slot| self.by_slot.get_mut(slot).is_some_and(|session| take(&mut session.is_used));
+        self.used.drain(..).filter(is_used).collect()
     }
 }
 
@@ -128,7 +143,11 @@ impl Entry<'_> {
 
     /// Sends a batch. Unless it `may_wait`, the commands that the link does not take are refused.
     fn send(&mut self, slot: Slot, batch: Batch, may_wait: bool) -> Option<(BatchId, bool)> {
-        let (link, tracker) = (self.link.as_mut()?, self.sessions.by_slot.get(&slot)?.tracker.get());
+        let (link, session) = (self.link.as_mut()?, self.sessions.by_slot.get_mut(&slot)?);
+        if !replace(&mut session.is_used, true) {
+            self.sessions.used.push(slot);
+        }
+        let tracker = session.tracker.get();
         let id = tracker.batches().add(batch, self.client);
         let (_, unsent) = push(link, slot, tracker, id, self.now_ns);
         if unsent > 0 && !may_wait {
