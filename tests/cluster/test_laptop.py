@@ -58,7 +58,7 @@ def test_one_address_and_the_operators_key_administer_a_cluster(tmp_path: Path):
             output_of("cluster", "status", peer, *key),
             status(peer)["members"][0]["host"]["certificate_expires"],
         )
-        assert all(text in shown for text in (version("seriatim"), "fix http", "logic version 8", expiry[:10]))
+        assert all(text in shown for text in (version("seriatim"), "fix http", "logic version 9", expiry[:10]))
 
         output_of("cluster", "client-files", peer, "client", "--user", "desk", "--key-file", "desk.key")
         assert Path("client/ca.pem").read_text() == (first.folder / "ca.pem").read_text()

@@ -255,7 +255,7 @@ def test_the_logic_version_is_raised_once_all_members_have_been_restarted(tmp_pa
                 member.start()
                 cluster.await_caught_up()
             wait_queried(lambda: "cluster upgrade" in run_main("cluster", "status", cluster.file).stdout)
-            assert operate(cluster, "upgrade") == {"previous_logic_version": 6, "logic_version": 8}
+            assert operate(cluster, "upgrade") == {"previous_logic_version": 6, "logic_version": 9}
         cluster.members[0].command += older
         with pytest.raises(NodeFailed, match="the log has reached 8"):
             cluster.members[0].start()

@@ -19,6 +19,7 @@ key is `KEY`.
 - `messages`: version 7, then 8. Messages, with keys, replies, a probe and rejects, among orders; reported trades,
   with a snapshot.
 - `funds`: version 8, see `funds.py`; with a snapshot of balances and transfers.
+- `customers`: version 8, then 9, see `customers.py`; with a snapshot of customers, credentials and account names.
 """
 
 import io
@@ -70,7 +71,7 @@ from seriatim.venue.supervisor.node import SupervisedNode
 from tests.cluster.cluster_help import new_cluster
 from tests.cluster.cluster_help import trade as trade_at_cluster
 from tests.command_line import output_of
-from tests.golden import addressed, day, funds, halts, numbered, owned
+from tests.golden import addressed, customers, day, funds, halts, numbered, owned
 from tests.waiting import TIMEOUT_S
 
 HERE = Path(__file__).parent
@@ -444,6 +445,25 @@ def write_funds(venue: SupervisedNode) -> int:
     return snapshot_seq
 
 
+def write_customers(venue: SupervisedNode) -> int:
+    """Return the seq of the snapshot to keep."""
+    with Client(config(venue)) as operator, Client(config(venue), name="anna", tenant="anna") as ann:
+        customers.under_version_8(operator, ann)
+    venue.stop()
+    venue.command += ["--users", str(owned.write_users(venue.journal.parent, {}))]
+    restart_with_newest_logic(venue)
+    with Client(config(venue)) as operator:
+        customers.open_customers(operator)
+        with Client(config(venue), name="http", on_behalf_of="cy") as cy:
+            snapshot_seq = customers.trade(operator, cy)
+            venue.kill()
+            venue.start()
+            customers.after_a_restart(operator)
+            trade(cy, seed=27, count=100)
+    venue.stop()
+    return snapshot_seq
+
+
 WRITERS = {
     "fsync": (write_fsync, "fsync", 1),
     "relaxed": (write_relaxed, "relaxed", 2),
@@ -459,6 +479,7 @@ WRITERS = {
     "settings": (write_settings, "fsync", 8),
     "messages": (write_messages, "fsync", 7),
     "funds": (write_funds, "fsync", 8),
+    "customers": (write_customers, "fsync", 8),
 }
 """By name: the function that writes the journal, its durability, and its initial logic version."""
 

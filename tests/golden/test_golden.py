@@ -64,8 +64,10 @@ SCHEMA_VERSIONS = {
     "settings": 7,
     "messages": 7,
     "funds": 7,
+    "customers": 8,
 }
 """Schema version with which each journal was written, if not 0."""
+FORMAT_4 = "wal", "schema7", "settings", "messages", "funds", "customers"
 BYTES_MAX = 1 << 20
 
 
@@ -108,7 +110,7 @@ def test_a_replay_reproduces_the_recorded_results(name: str, journal: Path):
 
 def test_only_journals_of_format_2_or_later_hold_packed_blocks(name: str, journal: Path):
     actual = journal_info(journal).format_version, packed_blocks(journal) > 0
-    version = {"packed": 2, "tight": 3, "wal": 4, "schema7": 4, "settings": 4, "messages": 4, "funds": 4}.get(name, 1)
+    version = 4 if name in FORMAT_4 else {"packed": 2, "tight": 3}.get(name, 1)
     assert actual == (version, version > 1)
 
 
@@ -132,7 +134,7 @@ def test_meta_has_a_checksum_only_in_format_4(name: str, journal: Path):
     """Older releases would not update the checksum."""
     with Meta(journal) as meta:
         meta.set_vote(meta.vote)
-        assert (b"checksum" in meta.entries()) == (name in ("wal", "schema7", "settings", "messages", "funds"))
+        assert (b"checksum" in meta.entries()) == (name in FORMAT_4)
 
 
 def frames(journal: Path):
@@ -221,6 +223,18 @@ def test_the_addressed_journal_covers_every_rule_of_version_7(tmp_path: Path):
     assert [session.tenant for session in settings.sessions if session.tenant] == ["anna", "bert"]
     users = {user.name: (user.removed, user.disabled) for user in settings.engine.users if user.tenant_of is None}
     assert users == {"desk": (False, True), "other": (True, False)}
+
+
+def test_the_customers_journal_covers_uncovered_orders_minimums_and_each_section_of_version_9(tmp_path: Path):
+    reference = ReferenceReplica()
+    events = [event for frame in frames(unpacked("customers", tmp_path)) for event in reference.apply(frame)]
+    reasons = [event.reason.name for event in events if isinstance(event, Cancelled)]
+    assert reasons[:3] == ["INSUFFICIENT_FUNDS", "INSUFFICIENT_FUNDS", "KILL_SWITCH"]
+    rejects = {event.reason.name for event in events if isinstance(event, Rejected)}
+    assert rejects >= {"CUSTOMER_FROZEN", "NAME_IN_USE", "INVALID_KEY", "QUANTITY_BELOW_MINIMUM", "VALUE_BELOW_MINIMUM"}
+    (stored,) = HERE.glob("customers-*.snapshot.xz")
+    sections = sections_of(sections_of(lzma.decompress(stored.read_bytes()))["ENGN"])
+    assert sections.keys() >= {"CUST", "CRED", "ACCT", "BUST"}
 
 
 def test_the_funds_journal_covers_deficits_retries_and_an_order_whose_session_changed_owner(tmp_path: Path):

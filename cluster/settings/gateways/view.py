@@ -1,6 +1,5 @@
 """The part of the settings that one gateway gets."""
 
-import hmac
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Self
@@ -10,7 +9,7 @@ from seriatim.auth._credentials import credential, issued_fingerprint
 from seriatim.cluster.settings.differences import Difference, compare
 from seriatim.cluster.settings.gateways.entries import Entry, credential_value, per_kind
 from seriatim.cluster.settings.planner import SECRETS, Value, Version
-from seriatim.cluster.settings.sealing import keys_of
+from seriatim.cluster.settings.sealing import tag_key
 from seriatim.cluster.settings.table import Settings
 
 POLL_S = 5.0
@@ -90,6 +89,4 @@ def view_of(settings: Settings, kind: str, listed: dict[str, str]) -> GatewayVie
     ]
     names = *displaced, *(name for name, fingerprint in listed.items() if fingerprint in revoked)
     refused = {credential(kind, name, listed[name]).hex(): name for name in names}
-    first_key = keys_of(settings)[0]  # the tags in the log outlast a rotation
-    tag_key = hmac.digest(bytes.fromhex(first_key), f"{kind} tags".encode(), "sha256").hex() if first_key else ""
-    return GatewayView(kind, settings.revision, issued, refused, pins, tag_key)
+    return GatewayView(kind, settings.revision, issued, refused, pins, tag_key(settings, kind))
