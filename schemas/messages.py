@@ -3564,7 +3564,7 @@ class StatementRequest(Message, schema=SCHEMA, template_id=190, block_length=152
 
 
 class GatewaySessionsRequest(Message, schema=SCHEMA, template_id=195, block_length=61):
-    """Requests some of the FIX and HTTP sessions that the user may log on to. Sent in response to the replay service's Challenge."""
+    """Requests some of the FIX and HTTP sessions that the user may log on to."""
 
     __slots__ = ()
 

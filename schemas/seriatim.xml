@@ -777,7 +777,7 @@
         <field name="user" id="553" type="UserName"/>
     </sbe:message>
     <sbe:message name="GatewaySessionsRequest" id="195" sinceVersion="8"
-                 description="Requests some of the FIX and HTTP sessions that the user may log on to. Sent in response to the replay service's Challenge.">
+                 description="Requests some of the FIX and HTTP sessions that the user may log on to.">
         <field name="correlationId" id="10018" type="CorrelationId"/>
         <field name="proof" id="10023" type="Sha256" description="as in FollowRequest"/>
         <field name="user" id="553" type="UserName"/>

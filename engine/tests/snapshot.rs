@@ -124,11 +124,11 @@ fn an_error_names_the_section_and_the_byte() {
         SnapshotError { section: [0; 4], offset: 16, fault: SnapshotFault::Length }
     );
     assert_eq!(
-        load_error(&with_byte(venue, 9)),
+        load_error(&with_byte(venue, 99)),
         SnapshotError { section: *b"VENU", offset: 28, fault: SnapshotFault::Checksum }
     );
     assert_eq!(load_error(&with_byte(HEADER_BYTES, b'X')).fault, SnapshotFault::Section);
-    let mut unknown_version = with_byte(venue, 9);
+    let mut unknown_version = with_byte(venue, 99);
     seal(&mut unknown_version);
     let actual = load_error(&unknown_version);
     assert_eq!((actual.section, actual.offset), (*b"VENU", venue));

@@ -317,7 +317,12 @@ class ReplayService(Closeable):
             return StatementSource(self._event_log, self._context, barrier, request, self._roles)
         if isinstance(request, FundsRequest):
             return FundsSource(replica, barrier, request, self._roles)
-        table = partial(TableSource, replica, barrier)
+        if isinstance(request, OrdersRequest | CheckpointRequest | EventsRequest):
+            return self._session_response(request, seq)
+        return self._table_response(request, barrier, trailer)
+
+    def _table_response(self, request: Query, barrier: ReadBarrier, trailer: bytes) -> Response:
+        replica, table = self._replica, partial(TableSource, self._replica, barrier)
         if isinstance(request, InstrumentsRequest):
             if _wants_minimums(trailer):
                 return table(replica.listings_with_minimums, Instruments)
@@ -331,16 +336,13 @@ class ReplayService(Closeable):
                 (lambda rows: request.crc == checksum_of(rows)) if request.awaits_change is Boolean.TRUE else None
             )
             return table(read, NamedSessions, has_rows=has_rows)
-        if isinstance(request, FixSessionsRequest):
-            sessions = replica.gateway_sessions if trailer.startswith(GATEWAYS_TRAILER) else replica.fix_sessions
-            read = partial(sessions, name, is_gateway=self._is_gateway(name))
-            has_rows = (
-                (lambda rows: trailer == watch_trailer(checksum_of(rows)))
-                if len(trailer) > len(GATEWAYS_TRAILER)
-                else None
-            )
-            return table(read, NamedSessions, has_rows=has_rows)
-        return self._session_response(request, seq)
+        sessions = replica.gateway_sessions if trailer.startswith(GATEWAYS_TRAILER) else replica.fix_sessions
+        read, is_watch = (
+            partial(sessions, name, is_gateway=self._is_gateway(name)),
+            len(trailer) > len(GATEWAYS_TRAILER),
+        )
+        has_rows = (lambda rows: trailer == watch_trailer(checksum_of(rows))) if is_watch else None
+        return table(read, NamedSessions, has_rows=has_rows)
 
     def _session_response(self, request: OrdersRequest | CheckpointRequest | EventsRequest, seq: int) -> Response:
         name = request.user or ""

@@ -157,7 +157,7 @@ def test_trades_and_orders_from_older_versions_carry_over_to_version_3(make: Eng
 
 
 def test_the_newest_logic_version_is_the_default(make: EngineFactory):
-    assert LOGIC_VERSION == 8
+    assert LOGIC_VERSION == 9
     assert isinstance(make().apply(7, order_with_id_0())[0], Rejected)
 
 

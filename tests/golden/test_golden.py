@@ -226,7 +226,7 @@ def test_the_addressed_journal_covers_every_rule_of_version_7(tmp_path: Path):
 
 
 def test_the_customers_journal_covers_uncovered_orders_minimums_and_each_section_of_version_9(tmp_path: Path):
-    reference = ReferenceReplica()
+    reference = ReferenceReplica(set())
     events = [event for frame in frames(unpacked("customers", tmp_path)) for event in reference.apply(frame)]
     reasons = [event.reason.name for event in events if isinstance(event, Cancelled)]
     assert reasons[:3] == ["INSUFFICIENT_FUNDS", "INSUFFICIENT_FUNDS", "KILL_SWITCH"]
