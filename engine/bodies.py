@@ -133,9 +133,8 @@ def _name_extensions(command: Command) -> bytes:
     """Encode the extension of each account that a transfer gives by name."""
     extensions = b""
     for field, message in (("account", sbe.AccountName), ("to_account", sbe.ToAccountName)):
-        if isinstance(text := getattr(command, field, 0), str) and isinstance(
-            name := parse_account(field, text), bytes
-        ):
+        text = getattr(command, field, 0)
+        if isinstance(text, str) and isinstance(name := parse_account(field, text), bytes):
             encoded = message(name_digest=name).encode()
             extensions += encoded[:6] + _EXTENSION_VERSION + encoded[8:]
     return extensions

@@ -34,8 +34,10 @@ def bind(state: EngineState, owner: str, secret: bytes) -> None:
         may_be_stranger = owner in state.customers or state.statuses.get(owner, UserStatus()).removed
     elif before.status is BindingStatus.RESTORED:
         may_be_stranger = secret != before.secret and secret[:4] == before.secret[:4]  # the same salt
+    elif before.status is BindingStatus.REMOVED:
+        may_be_stranger = secret != before.secret
     else:
-        may_be_stranger = secret != before.secret and before.status is not BindingStatus.LISTED
+        may_be_stranger = before.status is BindingStatus.LOCKED
     has_wallet = any(wallet.owner == owner for wallet in state.funds.totals)
     if may_be_stranger and (owner in state.customers or has_wallet or has_funds_or_orders(state, owner)):
         state.credentials.bindings[owner] = Binding(

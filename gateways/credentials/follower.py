@@ -53,7 +53,7 @@ class CredentialFollower(Closeable):
 
     def __init__(self, kind: str, venue: ClientConfig, values: dict[str, Value], file: Path | None) -> None:
         self._values, listed, self._is_generated = values, _fingerprints(values), is_generated(file)
-        self._place = f"{socket.gethostname()}:{file.absolute() if file else kind}"
+        self._file, self._place = file, f"{socket.gethostname()}:{file.absolute() if file else kind}"
         self._objections: dict[str, Objection] = {}
         self._compared: tuple[object, list[Difference]] = None, []
         self._log = ThrottledLog("seriatim.gateway")
@@ -86,6 +86,11 @@ class CredentialFollower(Closeable):
     def has_had_entries(self) -> bool:
         """True if the cluster holds credentials, and it or this gateway's file has ever listed one."""
         return bool(self.view.revision and (self.view.pins or self._notes.baseline or self._notes.dropped))
+
+    @property
+    def complete_file(self) -> Path | None:
+        """The gateway's file, unless its cluster may have credentials that it has not learned yet."""
+        return self._file if self._is_connected or not self.is_cluster else None
 
     def entries(self) -> dict[str, Value]:
         """The planner's entries for the file as last read."""

@@ -45,12 +45,10 @@ class ClientOwner(NamedTuple):
 
 
 class ClientLister:
-    """Sends the changes from a thread. `prefix` is `key:` or `fix:`, and `file` has the gateway's settings."""
+    """Sends the changes from a thread. `prefix` is `key:` or `fix:`."""
 
-    def __init__(self, prefix: str, config: Callable[[], ClientConfig], file: Path | None) -> None:
-        self._prefix, self._config = prefix, config
-        place = f"{prefix}\0{config().user}\0{socket.gethostname()}\0{file.absolute()}" if file else ""
-        self._id = int.from_bytes(hashlib.sha256(place.encode(errors="replace")).digest()[:8]) if place else 0
+    def __init__(self, prefix: str, config: Callable[[], ClientConfig]) -> None:
+        self._prefix, self._config, self._id = prefix, config, 0
         self._wanted: Mapping[str, ClientOwner] = {}
         self._listed = self._wanted
         self._must_compare, self._is_closed = True, False
@@ -60,6 +58,14 @@ class ClientLister:
         """Done once the log has the last `update`."""
         self._changed, self._failures = threading.Condition(), ThrottledLog("seriatim.gateway")
         self._thread = threading.Thread(target=self._run, name="seriatim-lister", daemon=True)
+
+    def identify(self, file: Path | None) -> None:
+        """Recognise the clients that this machine has listed from `file` in earlier runs, and remove those that the
+        first `update` lacks. Pass None if that update may be incomplete.
+        """
+        if file is not None:
+            place = f"{self._prefix}\0{self._config().user}\0{socket.gethostname()}\0{file.absolute()}"
+            self._id = int.from_bytes(hashlib.sha256(place.encode(errors="replace")).digest()[:8])
 
     def update(self, clients: Mapping[str, ClientOwner]) -> None:
         """Make these the gateway's clients, by name."""

@@ -111,7 +111,7 @@ class FixGateway:
         self._subscribers: set[int] = set()
         self._recorder_pool = RecorderConnectionPool()
         self._owners = SessionOwners(config, self._query_sessions, has_custom_admit=admit is not None)
-        self._lister, self._is_listing = ClientLister("fix:", lambda: self._venue, _file), False
+        self._lister, self._is_listing = ClientLister("fix:", lambda: self._venue), False
         self._funds_warnings = FundsWarnings()
         self._logons = LogonQueue(time.monotonic())
         self.has_started = False
@@ -420,6 +420,8 @@ class FixGateway:
             self._lister.compare()
         else:
             self._sync_clients()
+            self._lister.identify(self._follower.complete_file)
+            self._follow_cluster()  # a view may have arrived just now
             self._is_listing = True
             self._list_clients(self._view)
             futures.wait([self._lister.listed], LIST_TIMEOUT_S)

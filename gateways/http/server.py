@@ -73,7 +73,6 @@ def serve(
                     counts=counts,
                     follower=follower,
                     on_keys=_on_keys,
-                    file=_file,
                 )
             )
 
@@ -114,7 +113,6 @@ async def _serve(
     counts: Counts,
     follower: CredentialFollower,
     on_keys: Callable[[KeyDirectory], None],
-    file: Path | None,
 ) -> None:
     async def tick() -> None:
         venue.dispatcher.tick(formatdate(usegmt=True))
@@ -126,15 +124,16 @@ async def _serve(
         if market_data.take_new_client() or venue.customer_keys.has_customers:
             venue.customer_keys.start_refresh()
 
-    venue, bodies = VenueLink(config.venue, config.outage_timeout_s, file), BodyReader()
+    venue, bodies = VenueLink(config.venue, config.outage_timeout_s), BodyReader()
     if not await _run_startup_step(venue.start, ended, retries=bool(config.venue.members)):
         return
     reader = SessionReader(venue)
     try:
         await asyncio.to_thread(follower.sync, "{}:{}".format(*listener.getsockname()))
+        file = follower.complete_file
         keys = effective_keys(config, follower.view, is_cluster=follower.is_cluster)
         has_recorder = bool((await asyncio.to_thread(await_addresses, config.venue)).recorders)
-        if not await _run_startup_step(functools.partial(venue.load, keys), ended, retries=has_recorder):
+        if not await _run_startup_step(functools.partial(venue.load, keys, file), ended, retries=has_recorder):
             return
         tls = config.tls
         auth = Authenticator(venue.directory.keys, venue.customer_keys)

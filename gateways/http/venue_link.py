@@ -73,7 +73,7 @@ class VenueLink:
     Without `outage_timeout_s`, commands are refused as soon as a single node is lost, and the sessions stay.
     """
 
-    def __init__(self, config: ClientConfig, outage_timeout_s: int | None = None, file: Path | None = None) -> None:
+    def __init__(self, config: ClientConfig, outage_timeout_s: int | None = None) -> None:
         self.codec = OrderCodec()
         self._config, self._outage_timeout_s = config, outage_timeout_s
         self._outage_end: asyncio.Future[None] | None = None
@@ -87,7 +87,7 @@ class VenueLink:
         self.recorder_pool = RecorderConnectionPool()
         self._logons: dict[Owner, asyncio.Future[TradingSession | None]] = {}
         self.customer_keys = CustomerKeys(lambda: self._config, self.recorder_pool)
-        self._lister = ClientLister("key:", lambda: self._config, file)
+        self._lister = ClientLister("key:", lambda: self._config)
         self.directory = KeyDirectory(
             lambda: self._config,
             lambda owner: owner in self._logons,
@@ -122,13 +122,14 @@ class VenueLink:
         self._timeout_timer = self._loop.call_later(TIMEOUT_CHECK_S, self._check_timeouts)
         self.instruments = InstrumentDirectory(lambda: self._config, self.codec, self.recorder_pool)
 
-    async def load(self, keys: tuple[ApiKey, ...]) -> None:
+    async def load(self, keys: tuple[ApiKey, ...], file: Path | None = None) -> None:
         """Query a recorder for the instruments and for the session of each key without a user, and warn of live orders
-        that no key owns. Raises SeriatimError; the call can then be retried.
+        that no key owns. `file` is for `ClientLister.identify`. Raises SeriatimError; the call can then be retried.
         """
         await self.instruments.load()
         if error := await self.customer_keys.start_refresh():
             raise error
+        self._lister.identify(file)
         await self.directory.load(keys, self.recorder_pool)
         await self.wait_until_listed(self._config.timeout_s)
 

@@ -58,6 +58,10 @@ pub const RESUME_TIMEOUT_NS: i64 = 5_000_000_000;
 /// Events that a follower keeps for resending after a failover: twice a session's window, in 20 MiB.
 pub const RECENT_EVENTS_MAX: usize = 2 * SESSION_WINDOW as usize;
 
+/// Maximum parts of a change of the settings that are stamped in one duty cycle. They fill about one block. A leader
+/// that stamped thousands of new keys at once could miss its heartbeats.
+pub const SETTING_PARTS_PER_CYCLE: usize = 1 << 12;
+
 /// Maximum detached sessions examined in one expiry scan.
 pub const EXPIRY_SEARCH_MAX: usize = 256;
 

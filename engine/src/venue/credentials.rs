@@ -40,9 +40,13 @@ impl Binding {
     /// and a stranger's addition. Digests with different salts prove nothing, and must not lock out a whole venue.
     pub fn continues_with(&self, secret: &SecretDigest) -> bool {
         let has_other_salt = self.secret[..SALT_ID_BYTES] != secret[..SALT_ID_BYTES];
-        self.secret == *secret
-            || self.status == BindingStatus::Listed
-            || self.status == BindingStatus::Restored && has_other_salt
+        match self.status {
+            BindingStatus::Listed => true,
+            BindingStatus::Restored => self.secret == *secret || has_other_salt,
+            BindingStatus::Removed => self.secret == *secret,
+            // A gateway with outdated settings may list the former secret, while another admits the new one.
+            BindingStatus::Locked => false,
+        }
     }
 }
 

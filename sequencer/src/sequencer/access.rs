@@ -3,6 +3,7 @@
 use super::Sequencer;
 use crate::ingress::credentials::{Credential, CredentialRules, has_revoked_key};
 use crate::ingress::intake::{Claim, ConnectionId};
+use crate::limits::SETTING_PARTS_PER_CYCLE;
 use crate::replica::settings::{SettingChanges, SettingPart};
 use crate::sequencer::node_commands::{self, NODE_COMMAND_BYTES_MAX};
 use crate::session::users::{Assignment, ListedUsers, OPERATOR, UserName};
@@ -158,7 +159,12 @@ impl Sequencer {
     /// Stamps as many pending changes as fit. A draining node leaves them to the next epoch.
     #[inline]
     pub(super) fn stamp_access_changes(&mut self) {
+        let mut parts = 0;
         while !self.access.pending.is_empty() && !self.draining && self.has_capacity(NODE_COMMAND_BYTES_MAX) {
+            parts += usize::from(matches!(self.access.pending.front(), Some(Change::Setting(_))));
+            if parts > SETTING_PARTS_PER_CYCLE {
+                return; // the next duty cycle continues
+            }
             self.stamp_next_change();
         }
     }

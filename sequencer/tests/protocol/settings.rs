@@ -3,6 +3,7 @@
 use crate::harness::TestSequencer;
 use engine::logic::SETTINGS;
 use messages::durability::Durability;
+use sequencer::limits::SETTING_PARTS_PER_CYCLE;
 use sequencer::replica::Replica;
 use sequencer::replica::settings::{SettingChanges, Settings};
 
@@ -70,4 +71,13 @@ fn a_change_across_blocks_survives_a_snapshot_whole_and_a_crash_not_at_all() {
     let mut node = node.restarted(Durability::Fsync);
     change(&mut node, &[(2, 3)]);
     assert_eq!(entries(&node.replayed()), changes(&[(2, 3)]));
+}
+
+#[test]
+fn a_large_change_is_stamped_over_several_duty_cycles() {
+    let (mut node, large) = (TestSequencer::new(Durability::Fsync), [(1, 3 * SETTING_PARTS_PER_CYCLE * 112)]);
+    change(&mut node, &large);
+    assert!(entries(node.sequencer.replica()).is_empty());
+    node.advance_and_settle();
+    assert_eq!(entries(node.sequencer.replica()), changes(&large));
 }

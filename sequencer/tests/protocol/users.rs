@@ -78,6 +78,10 @@ fn every_command_of_the_engine_needs_a_role() {
         for template in commands {
             assert!(!is_allowed(Roles(0), template, logic_version), "{template}");
             let allowed = [TRADE, ADMINISTER, TREASURY].map(|roles| is_allowed(roles, template, logic_version));
+            if template == messages::name_account_codec::SBE_TEMPLATE_ID {
+                assert_eq!(allowed, [false, true, true], "both limits and balances go by an account's number");
+                continue;
+            }
             assert_eq!(allowed.into_iter().filter(|allowed| *allowed).count(), 1, "{template}");
             assert_eq!(allowed[2], (163..=166).contains(&template), "only transfers need the treasury role");
         }

@@ -172,7 +172,10 @@ BUSTS = (
         "@.filter(|_| !PLANTED)",
     ),
     _mutant(
-        "fix-replace-counts-a-busted-trade", f"{FIX}/entry/changes.rs", "order.busted", "if PLANTED { 0 } else { @ }"
+        "fix-replace-counts-a-busted-trade",
+        f"{FIX}/entry/changes.rs",
+        "lots.saturating_add(order.busted)",
+        "if PLANTED { lots } else { @ }",
     ),
     _mutant(
         "http-retry-of-a-patch-fails-after-a-bust",
