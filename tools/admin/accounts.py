@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Callable, Iterator, Sequence
-from typing import Any
+from typing import Any, cast
 
 import click
 
@@ -57,7 +57,7 @@ def for_target(
     if scope == RiskScope.SESSION or isinstance(target, int):
         if owner is not None:
             raise click.UsageError("--owner applies only to an account's name: a number stands for every owner's.")
-        return build(ID.convert(target, None, None))
+        return build(ID.convert(cast(Any, target), None, None))
     if owner is None:
         raise click.UsageError(f"{target!r} is not an account's number. If it is a name, add --owner.")
 

@@ -76,8 +76,11 @@ fn a_change_across_blocks_survives_a_snapshot_whole_and_a_crash_not_at_all() {
 #[test]
 fn a_large_change_is_stamped_over_several_duty_cycles() {
     let (mut node, large) = (TestSequencer::new(Durability::Fsync), [(1, 3 * SETTING_PARTS_PER_CYCLE * 112)]);
-    change(&mut node, &large);
+    assert!(node.sequencer.change_settings(0, &changes(&large)));
+    node.settle(); // a draining node stamps no more
     assert!(entries(node.sequencer.replica()).is_empty());
-    node.advance_and_settle();
+
+    let mut node = node.restarted(Durability::Fsync);
+    change(&mut node, &large);
     assert_eq!(entries(node.sequencer.replica()), changes(&large));
 }

@@ -115,7 +115,7 @@ def prefix_pages(prefixes: Iterable[str], pages_max: int) -> list[bytes]:
             pages[-1] += b"\n" + prefix
         else:
             pages.append(prefix)
-    return pages if len(pages) <= pages_max else [bytes(commonprefix(encoded))]  # noqa: RUF071 - they are no paths
+    return pages if len(pages) <= pages_max else [commonprefix(encoded) or b""]  # noqa: RUF071 - they are no paths
 
 
 class SessionsRequest:

@@ -15,7 +15,7 @@ pub fn funds() -> Vec<Vector> {
             fee_low: u64::MAX - 4, fee_high: -1, fee_exponent: -8, fee_terms: 1_u64 << 46,
         }),
         vector!(set_customer_status_codec::SetCustomerStatus, SetCustomerStatusEncoder, SetCustomerStatusDecoder, {
-            customer: DESK, action: customer_action::CustomerAction::Freeze,
+            customer: DESK, action: seriatim::customer_action::CustomerAction::Freeze,
         }),
         vector!(issue_key_codec::IssueKey, IssueKeyEncoder, IssueKeyDecoder, {
             customer: DESK, key_hash: &HASH, requests_per_second: 5, orders_per_second: 6, read_only: Boolean::True,
@@ -25,7 +25,7 @@ pub fn funds() -> Vec<Vector> {
             alias: BANK, owner: DESK, secret: &[7; 16], gateway: 9, listed: Boolean::True,
         }),
         vector!(owners_request_codec::OwnersRequest, OwnersRequestEncoder, OwnersRequestDecoder, {
-            correlation_id: 99, proof: &HASH, user: BANK, subject: owners_subject::OwnersSubject::Funds, owner: DESK,
+            correlation_id: 99, proof: &HASH, user: BANK, subject: seriatim::owners_subject::OwnersSubject::Funds, owner: DESK,
             generation: 1, revision: 4,
         }),
         vector!(account_name_codec::AccountName, AccountNameEncoder, AccountNameDecoder, { name_digest: &HASH }),
