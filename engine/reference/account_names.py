@@ -20,13 +20,17 @@ def number_of(state: EngineState, owner: str, name: bytes) -> int:
     names, (hashed, *others) = state.account_names, candidates(name)
     if (owner, name) in names:
         return names[owner, name]
-    if hashed not in (number for (holder, _), number in names.items() if holder == owner):
+    own = {number for (holder, _), number in names.items() if holder == owner}
+    funded = {wallet.account for wallet in state.funds.totals if wallet.owner == owner}
+    first_owners_names = {number: each for (_, each), number in sorted(names.items(), reverse=True)}
+    foreign = {number for number, each in first_owners_names.items() if each != name}
+    if hashed not in own | (foreign - funded):
         return hashed
-    taken = {*names.values(), *(wallet.account for wallet in state.funds.totals if wallet.owner == owner)}
-    taken |= {number for scope, number in state.risks if scope == RiskScope.ACCOUNT}
+    limited = {number for scope, number in state.risks if scope == RiskScope.ACCOUNT} - first_owners_names.keys()
+    taken = own | funded | foreign | limited
     free = [each for each in others if each not in taken and _assignees(state, each) <= _assignees(state, hashed)]
-    check(bool(free), RejectReason.TOO_MANY_ACCOUNTS)
-    return free[0]
+    check(bool(free) or hashed not in own, RejectReason.TOO_MANY_ACCOUNTS)
+    return free[0] if free else hashed
 
 
 def claim(state: EngineState, owner: str, name: bytes) -> int:

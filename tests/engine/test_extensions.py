@@ -56,7 +56,16 @@ def test_a_name_reaches_only_its_own_money_and_a_reject_takes_no_number():
     assert [engines.do(Transfer("bank", 3, "desk", "desk", "USD", 30, RICH, POOR)).id for _ in range(2)] == [0, 1]
     assert [engines.buy(name).account for name in (RICH, POOR)] == [HASH, SPARE[0]]
     assert engines.totals() == {HASH: 70, SPARE[0]: 30}
-    assert engines.do(NameAccount("other", POOR)).id == HASH
+
+
+def test_owners_share_a_number_for_equal_names_and_otherwise_only_if_it_is_funded_or_the_last():
+    engines = Engines()
+    engines.do(Deposit("bank", 1, "funded", "USD", 1, HASH))
+    for number, account in enumerate(SPARE, 2):
+        engines.do(Deposit("bank", number, "full", "USD", 1, account))
+    numbers = [engines.do(NameAccount(*each)).id for each in (("a", RICH), ("b", POOR), ("c", RICH), ("d", POOR))]
+    assert numbers == [HASH, SPARE[0]] * 2
+    assert [engines.do(NameAccount(owner, POOR)).id for owner in ("funded", "full")] == [HASH, HASH]
 
 
 def test_a_name_keeps_the_wallet_that_it_had_under_logic_8():
@@ -80,11 +89,10 @@ def test_a_deposit_that_is_repeated_after_a_restore_follows_its_name():
     assert lost.totals() != restored.totals()
 
 
-def test_a_displaced_name_avoids_numbers_with_a_wallet_a_limit_a_reservation_or_a_name():
+def test_a_displaced_name_avoids_numbers_with_a_wallet_a_limit_or_a_reservation():
     engines = Engines()
-    for owner in OWNERS.values():
-        engines.do(NameAccount(owner, RICH))
-    assert engines.do(NameAccount("other", POOR)).id == SPARE[0]
+    engines.do(NameAccount("desk", RICH))
+    engines.do(engine.SetLimits(RiskScope.ACCOUNT, SPARE[0], position_max=1))
     engines.do(Deposit("bank", 1, "desk", "USD", 1, SPARE[1]))
     engines.do(engine.SetKillSwitch(RiskScope.ACCOUNT, SPARE[2]))
     for each in (engines.subject, engines.reference):

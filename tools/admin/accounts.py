@@ -31,10 +31,13 @@ class Account(click.ParamType):
             account = parse_account("account", str(value))
         except FieldOutOfRangeError:
             self.fail(f"an account must have 1 to {NAME_BYTES_MAX} bytes.", param, ctx)
-        if re.fullmatch(r"\d+(_\d+)+", str(value)):
-            self.fail(f"{value!r} could be a number or a name; write the account's number in digits.", param, ctx)
-        is_number = isinstance(account, int) or re.fullmatch(r"[\s+-]+\d+\s*|\d+\s+", value)
-        return ID.convert(value, param, ctx) if is_number else value
+        if isinstance(account, int):
+            return account
+        if value.isdecimal() or not re.fullmatch(r"\s*[+-]?\d+(_\d+)*\s*", value):
+            return value
+        number = ID.convert(value, param, ctx)  # as released, although FIX reads such text as a name
+        click.echo(f"Warning: {value!r} is read as the account number {number}, not as a name.", err=True)
+        return number
 
 
 ACCOUNT = Account()

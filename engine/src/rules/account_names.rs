@@ -27,19 +27,26 @@ impl Engine {
     }
 
     /// Wallets and limits under a name's first candidate are its own, from the time when names were only hashed. Under
-    /// any other candidate they are somebody else's.
+    /// any other candidate they are somebody else's. Equal names share a number among owners, as equal numbers do.
     #[cold]
     fn free_number(&self, owner: &UserName, name: &AccountName) -> Option<u32> {
         let [hashed, others @ ..] = name.candidates();
-        if !self.account_names.is_named(owner, hashed) {
-            return Some(hashed);
+        let (names, wallets) = (&self.account_names, &self.funds.wallets);
+        let first = Some(hashed).filter(|_| !names.is_named(owner, hashed));
+        if first.is_some() && (names.name_of(hashed).is_none_or(|it| it == name) || wallets.has_account(*owner, hashed))
+        {
+            return first;
         }
-        others.into_iter().find(|&number| {
-            !self.account_names.is_named_by_anyone(number)
-                && !self.funds.wallets.has_account(*owner, number)
-                && self.risk.entries.find(Scope::Account, number).is_none()
+        let spare = others.into_iter().find(|&number| {
+            names
+                .name_of(number)
+                .map_or_else(|| self.risk.entries.find(Scope::Account, number).is_none(), |it| it == name)
+                && !names.is_named(owner, number)
+                && !wallets.has_account(*owner, number)
                 && [None, self.users.assignee(hashed)].contains(&self.users.assignee(number))
-        })
+        });
+        // Other owners must not be able to block a name by taking all its candidates.
+        spare.or(first)
     }
 
     /// Returns the number of a name. A new name is recorded, and noted in `new` for [`Engine::forget_names`].

@@ -32,8 +32,9 @@ impl AccountNames {
         self.names.contains_key(&(number, *owner))
     }
 
-    pub fn is_named_by_anyone(&self, number: u32) -> bool {
-        self.names.range((number, [0; 16])..=(number, [u8::MAX; 16])).next().is_some()
+    /// Returns the name that has a number. If owners differ, it is the first owner's.
+    pub fn name_of(&self, number: u32) -> Option<&AccountName> {
+        self.names.range((number, [0; 16])..=(number, [u8::MAX; 16])).next().map(|(_, name)| name)
     }
 
     /// Returns true if the owner's quota allows another name.

@@ -20,6 +20,7 @@ from seriatim.engine import (
     Deposit,
     FundedInstrument,
     Instrument,
+    SetInstrumentRules,
     tenant_owner,
 )
 from seriatim.gateways.fix.client import FixClient
@@ -29,7 +30,7 @@ from seriatim.venue.supervisor.helpers import freeze
 from tests.gateways.browser import CHROMIUM, Browser
 from tests.gateways.http_venue import KEYS, HttpClient, http_venue
 from tests.gateways.market_venue import MarketVenue, market
-from tests.gateways.page_scene import BITCOIN, SCREENS, coin_market, place, resize, select
+from tests.gateways.page_scene import BITCOIN, SCREENS, coin_market, place, resize, run_operator_command, select
 from tests.tools.test_up import children, free_ports, up
 from tests.waiting import TIMEOUT_S, wait_for
 
@@ -405,11 +406,12 @@ def test_the_page_fits_a_cheap_coin_and_agrees_with_the_money(tmp_path: Path, br
         assert_fits("#history")
 
 
-def test_the_ticket_sends_no_order_below_a_minimum(browser: Browser, venue: MarketVenue):
-    log_in(browser, venue.web.port, KEYS["alice"])
-    selected = "document.querySelector('#instrument').selectedOptions[0].instrument"
-    browser.run(f"Object.assign({selected}, {{ min_quantity: '5', min_value: '0.10' }})")
-    for quantity, result in (("4", "minimum quantity is 5"), ("9", "minimum value is 0.1"), ("10", "is in the book")):
-        enter(browser, "0.01", quantity)
-        await_text(browser, "#result", result)
-    await_text(browser, "#costs", "Minimum quantity 5 Minimum value 0.1")
+def test_the_ticket_sends_no_order_below_a_minimum(browser: Browser, tmp_path: Path):
+    with market(tmp_path) as venue:
+        run_operator_command(venue, SetInstrumentRules(1, order_quantity_min=5, order_value_min=10))
+        venue.wait_until_published()
+        log_in(browser, venue.web.port, KEYS["alice"])
+        for quantity, result in ("4", "minimum quantity is 5"), ("9", "minimum value is 0.1"), ("10", "is in the book"):
+            enter(browser, "0.01", quantity)
+            await_text(browser, "#result", result)
+        await_text(browser, "#costs", "Minimum quantity 5 Minimum value 0.1")

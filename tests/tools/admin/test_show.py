@@ -224,7 +224,8 @@ def test_filters_select_the_named_items(journal: Path):
     assert ids("--instrument", "2", "--instrument", "3") == [[2, 3], [], []]
     assert ids("--session", str(BUSY)) == [[], [BUSY], [BUSY]]
     assert ids("--account", "6", "--session", str(IDLE)) == [[], [IDLE, 6], [IDLE]]
-    assert ids("--account", "5", "--instrument", "2") == [[2], [5], []]
+    for spelling in "5", "0_5", "+5":
+        assert ids("--account", spelling, "--instrument", "2") == [[2], [5], []]
 
 
 def test_a_position_shows_its_symbol_when_only_its_owner_is_selected(show: Show):
