@@ -178,6 +178,8 @@ class Proposal:
             elif kind_of(name) in GATEWAY_KINDS:
                 old = gateways.entry_of(before, name)
                 changes[name] = gateways.pinned(old, value, self.secrets, before.revision)._asdict()
+                if value and name in before.entries and not before.entries[name]["fingerprints"]:
+                    changes[f"reuses/{name}"] = before.entries.get(f"reuses/{name}", 0) + 1
             else:
                 changes |= _set_user(name, value) if kind_of(name) == "user" else {name: value}
         after = before.changed(changes)

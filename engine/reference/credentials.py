@@ -1,7 +1,6 @@
 """Binds users and tenants to their secrets, and locks an owner whose name may have passed to a stranger."""
 
 from seriatim.engine.customers import ListClient
-from seriatim.engine.reference.owner_names import has_funds_or_orders
 from seriatim.engine.state.credentials import NO_SECRET, Binding, BindingStatus
 from seriatim.engine.state.engine_state import EngineState, UserStatus
 from seriatim.engine.state.limits import CLIENTS_MAX
@@ -32,14 +31,17 @@ def bind(state: EngineState, owner: str, secret: bytes) -> None:
     before = state.credentials.bindings.get(owner)
     if before is None:
         may_be_stranger = owner in state.customers or state.statuses.get(owner, UserStatus()).removed
-    elif before.status is BindingStatus.RESTORED:
-        may_be_stranger = secret != before.secret and secret[:4] == before.secret[:4]  # the same salt
-    elif before.status is BindingStatus.REMOVED:
-        may_be_stranger = secret != before.secret
     else:
-        may_be_stranger = before.status is BindingStatus.LOCKED
-    has_wallet = any(wallet.owner == owner for wallet in state.funds.totals)
-    if may_be_stranger and (owner in state.customers or has_wallet or has_funds_or_orders(state, owner)):
+        has_same_salt, has_other_hash = secret[:2] == before.secret[:2], secret[4:] != before.secret[4:]
+        may_be_stranger = {
+            BindingStatus.LISTED: has_same_salt and has_other_hash and secret[2:4] > before.secret[2:4],
+            BindingStatus.RESTORED: has_same_salt and has_other_hash,
+            BindingStatus.REMOVED: not has_same_salt or has_other_hash,
+            BindingStatus.LOCKED: True,
+        }[before.status]
+    holders = {*(it.owner for it in state.funds.totals), *(state.user(it.session) for it in state.live.values())}
+    reached = {owner, *(each for each in state.users.values() if state.includes(owner, each))}
+    if may_be_stranger and (owner in state.customers or holders & reached):
         state.credentials.bindings[owner] = Binding(
             BindingStatus.LOCKED, before.secret if before else NO_SECRET, secret
         )

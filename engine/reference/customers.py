@@ -23,10 +23,11 @@ from seriatim.schemas import CustomerAction, RejectReason
 
 def execute(state: EngineState, session: int, command: CustomerCommand, template: int) -> None:
     """Execute a command. It is a repeat if it leaves its customer unchanged."""
+    if isinstance(command, ListClient):
+        state.emit(Administered(template, int(credentials.list_client(state, command)), session))
+        return
+    command = replace(command, customer=owner_names.resolve(state, command.customer))
     match command:
-        case ListClient():
-            state.emit(Administered(template, int(credentials.list_client(state, command)), session))
-            return
         case SetCustomerStatus():
             after = _with_status(state, command)
         case IssueKey():

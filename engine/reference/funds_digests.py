@@ -9,14 +9,15 @@ from seriatim.engine.reference.wallets import holds
 from seriatim.engine.state.engine_state import EngineState
 
 
-def transfer_digest(command: TransferCommand, template: int) -> int:
+def transfer_digest(command: TransferCommand, template: int, *names: bytes) -> int:
     """Return the digest by which a retry is recognised."""
     if isinstance(command, SettleWithdrawal):
         return _hash(template, command.withdrawal, command.paid)
     exponent = int(EXACT.normalize(command.amount).as_tuple().exponent)
     mantissa = int(EXACT.scaleb(command.amount, -exponent))
     payee = (command.to_owner, command.to_account) if isinstance(command, Transfer) else ()
-    return _hash(template, command.owner, command.account, command.asset, mantissa, exponent, *payee)
+    blocks = (int.from_bytes(name[:16], "little") for name in names)
+    return _hash(template, command.owner, command.account, command.asset, mantissa, exponent, *payee, *blocks)
 
 
 def funds_digest(state: EngineState) -> int | None:

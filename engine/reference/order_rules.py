@@ -48,10 +48,10 @@ def check_reduction(state: EngineState, order: Order, quantity: int) -> None:
 def _check_minimums(state: EngineState, order: Order) -> None:
     rules = state.books[order.instrument].rules
     if order.display is not None and order.display < total(order):
-        order = replace(order, leaves=order.display, filled=0)
+        order = replace(order, leaves=order.display, filled=0, busted=0)
     check(total(order) >= (rules.order_quantity_min or 0), RejectReason.QUANTITY_BELOW_MINIMUM)
     minimum = rules.order_value_min
-    check(minimum is None or value(state, order) >= minimum, RejectReason.VALUE_BELOW_MINIMUM)
+    check(minimum is None or not 0 < value(state, order) < minimum, RejectReason.VALUE_BELOW_MINIMUM)
 
 
 def check_maxima(state: EngineState, order: Order, max_quantity: int | None, max_value: int | None) -> None:
@@ -67,8 +67,8 @@ def prices(order: Order) -> list[int]:
 
 
 def total(order: Order) -> int:
-    """Return the order's total quantity, including the filled quantity."""
-    return order.leaves + order.filled
+    """Return the order's total quantity, including the fills that are not busted."""
+    return order.leaves + order.filled - order.busted
 
 
 def value(state: EngineState, order: Order) -> int:

@@ -38,7 +38,7 @@ def payer(state: EngineState, wallet: Wallet) -> str:
     return owner
 
 
-def payee(state: EngineState, wallet: Wallet) -> str:
+def payee(state: EngineState, wallet: Wallet, account_name: bytes) -> str:
     """Return the owner that a transfer credits. One that nobody can use must be in deficit."""
     owner = existing(state, wallet.owner)
     if state.logic_version >= 9 and (
@@ -46,7 +46,8 @@ def payee(state: EngineState, wallet: Wallet) -> str:
         or state.customer_status(owner) is CustomerStatus.CLOSED
         or state.credentials.status(owner) in (BindingStatus.REMOVED, BindingStatus.LOCKED)
     ):
-        check(available(state, wallet._replace(owner=owner)) < 0, RejectReason.INVALID_OWNER)
+        account = state.account_names.get((owner, account_name), wallet.account)
+        check(available(state, Wallet(owner, account, wallet.asset)) < 0, RejectReason.INVALID_OWNER)
     return owner
 
 

@@ -21,7 +21,8 @@ from seriatim.schemas import RejectReason
 
 def execute(state: EngineState, session: int, command: TransferCommand, template: int, names: Extensions) -> None:
     """Execute the source's next transfer, or repeat the result of an earlier one."""
-    source, digest = _source(state, command), transfer_digest(command, template)
+    source = _source(state, command)
+    digest = transfer_digest(command, template, *(names[each] for each in (ACCOUNT, TO_ACCOUNT) if each in names))
     check(command.number <= source.last_number + 1, RejectReason.TRANSFER_GAP)
     is_repeat = command.number <= source.last_number
     if not is_repeat:
@@ -31,7 +32,7 @@ def execute(state: EngineState, session: int, command: TransferCommand, template
     age = source.last_number - command.number
     check(age < len(source.results), RejectReason.TRANSFER_TOO_OLD)
     original, result = source.results[-1 - age]
-    check(digest == original, RejectReason.TRANSFER_NUMBER_REUSED)
+    check(original in (digest, transfer_digest(command, template)), RejectReason.TRANSFER_NUMBER_REUSED)
     check(result == RejectReason.NONE, result)
     state.emit(Administered(template, int(is_repeat), session))
 
@@ -47,7 +48,7 @@ def _source(state: EngineState, command: TransferCommand) -> Source:
 
 def _attempt(state: EngineState, command: TransferCommand, names: Extensions) -> RejectReason:
     try:
-        command = _resolved(state, command)
+        command = _resolved(state, command, names)
         if ACCOUNT in names and not isinstance(command, SettleWithdrawal):
             command = replace(command, account=claim(state, command.owner, names[ACCOUNT]))
         if TO_ACCOUNT in names and isinstance(command, Transfer):
@@ -66,13 +67,16 @@ def _attempt(state: EngineState, command: TransferCommand, names: Extensions) ->
     return RejectReason.NONE
 
 
-def _resolved(state: EngineState, command: TransferCommand) -> TransferCommand:
+def _resolved(state: EngineState, command: TransferCommand, names: Extensions) -> TransferCommand:
     if isinstance(command, SettleWithdrawal):
         return command
-    resolve = owner_names.payee if isinstance(command, Deposit) else owner_names.payer
-    owners = {"owner": resolve(state, Wallet(command.owner, command.account, command.asset))}
+    wallet = Wallet(command.owner, int(command.account), command.asset)
+    if isinstance(command, Deposit):
+        return replace(command, owner=owner_names.payee(state, wallet, names.get(ACCOUNT, b"")))
+    owners = {"owner": owner_names.payer(state, wallet)}
     if isinstance(command, Transfer):
-        owners["to_owner"] = owner_names.payee(state, Wallet(command.to_owner, command.to_account, command.asset))
+        payee = Wallet(command.to_owner, int(command.to_account), command.asset)
+        owners["to_owner"] = owner_names.payee(state, payee, names.get(TO_ACCOUNT, b""))
     return replace(command, **owners)
 
 

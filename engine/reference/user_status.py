@@ -31,8 +31,11 @@ def set_listed(state: EngineState, user: str, *, listed: bool) -> bool:
     if state.logic_version < 7 or not is_user_name(user):
         return False
     before = state.statuses.get(user, UserStatus())
-    _store(state, user, replace(before, listed=listed, removed=not listed and (before.listed or before.removed)))
-    if not listed:
+    removed = not listed and (before.listed or before.removed) and user not in state.customers
+    _store(state, user, replace(before, listed=listed, removed=removed))
+    if not listed and user in state.customers:
+        state.credentials.bindings.pop(user, None)
+    elif not listed:
         credentials.set_status(state, user, BindingStatus.REMOVED)
     return True
 

@@ -42,6 +42,8 @@ class ClientOwner(NamedTuple):
     tenant: str = ""
     secret: str = ""
     salt: str = ""
+    reuses: int = 0
+    """How often its cluster has added the name after a removal, which this gateway may have missed."""
 
 
 class ClientLister:
@@ -141,18 +143,20 @@ class ClientLister:
         dropped = {pair for pair, gateway in logged.aliases.items() if gateway == self._id != 0}
         dropped = (dropped | {(each.alias, each.owner) for each in replaced.keys() - removals}) - kept
         commands = removals | {ListClient(*pair, NO_SECRET, self._id, listed=False): "" for pair in sorted(dropped)}
+        if self._id and not self._listed:  # the file may have moved, so a start claims its clients
+            logged.aliases = {pair: gateway for pair, gateway in logged.aliases.items() if gateway == self._id}
         commands |= {each: name for each, name in additions.items() if removals or not _has(logged, each)}
         return not commands or self._send(config, commands)
 
     def _commands(self, clients: set[tuple[str, ClientOwner]], *, listed: bool) -> dict[ListClient, str]:
         commands: dict[ListClient, str] = {}
-        for name, (user, tenant, secret, salt) in sorted(clients):
+        for name, (user, tenant, secret, salt, reuses) in sorted(clients):
             try:
                 owner = user or tenant_owner(tenant, self._config().user)
                 alias = owner_name("name", self._prefix + name).decode()
             except FieldOutOfRangeError:
                 continue  # such a client cannot log on either
-            digest = secret_digest(salt, owner, secret.encode()) if listed and not user else NO_SECRET
+            digest = secret_digest(salt, owner, secret.encode(), reuses) if listed and not user else NO_SECRET
             commands[ListClient(alias, owner, digest, self._id, listed)] = self._prefix + name
         return commands
 

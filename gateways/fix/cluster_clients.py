@@ -79,11 +79,15 @@ def with_cluster_clients(config: FixConfig, view: GatewayView, *, is_closed: boo
 
 def client_owners(config: FixConfig, view: GatewayView) -> dict[str, ClientOwner]:
     """The owner of each trading client. A disabled one keeps its owner, unless it is revoked or a placeholder."""
-    salt, refused = view.tag_key or config.venue.key.hex(), set(view.refused.values())
+    # On a single node the gateway's key hides the passwords. It is no salt, because a new salt excuses a new secret.
+    key, refused = "" if view.tag_key else config.venue.key.hex(), set(view.refused.values())
+
+    def tenant(party: Counterparty) -> ClientOwner:
+        label, reuses = tenant_label(party.comp_id, config.comp_id), view.issued.get(party.comp_id, {}).get("reuses", 0)
+        return ClientOwner("", label, key + _fingerprint(party, config), view.tag_key, reuses)
+
     return {
-        party.comp_id: ClientOwner(party.user)
-        if party.user
-        else ClientOwner("", tenant_label(party.comp_id, config.comp_id), _fingerprint(party, config), salt)
+        party.comp_id: ClientOwner(party.user) if party.user else tenant(party)
         for party in config.counterparties
         if party.may_trade and not (party.disabled and (party.comp_id in refused or not party.password))
     }

@@ -149,7 +149,7 @@ class Authenticator:
         if caller is None and secret and (key := self._customer_keys.get(key_hash)):
             caller = self._customers[key_hash] = KeyHolder(key)
         if caller is None and secret:
-            raise HttpError(401, "wrong_key", "unknown API key; create one with `seriatim gateway key`")
+            raise HttpError(401, "wrong_key", "unknown API key; ask the venue for one, or run `seriatim gateway key`")
         if caller is None:
             raise HttpError(401, "no_key", "no API key; send one as `Authorization: Bearer KEY`")
         return caller

@@ -20,6 +20,8 @@ class ClusterKey(ApiKey):
 
     tag_key: str = field(repr=False)
     """See `GatewayView`; empty until the gateway has it."""
+    reuses: int = 0
+    """See `ClientOwner`."""
 
 
 def credential_of(key: ApiKey) -> bytes:
@@ -64,5 +66,5 @@ def _cluster_keys(name: str, sources: tuple[ApiKey | None, dict[str, Any] | None
     own, issued, tag_key = sources
     fields = _fields(own) if own else {}
     if issued:
-        fields |= (issued["table"] or {}) | {"name": name, "hash": issued["secret"]}
+        fields |= (issued["table"] or {}) | {"name": name, "hash": issued["secret"], "reuses": issued.get("reuses", 0)}
     return ClusterKey(**fields, tag_key=tag_key)

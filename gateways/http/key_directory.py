@@ -238,8 +238,8 @@ class KeyDirectory:
     def _owner_of(self, key: ApiKey) -> ClientOwner:
         if key.user:
             return ClientOwner(key.user)
-        salt = key.tag_key if isinstance(key, ClusterKey) else ""
-        return ClientOwner("", self.sessions[default_name(key)].name, key.hash, salt)
+        salt, reuses = (key.tag_key, key.reuses) if isinstance(key, ClusterKey) else ("", 0)
+        return ClientOwner("", self.sessions[default_name(key)].name, key.hash, salt, reuses)
 
     async def _affected_funds(self, sessions: list[NamedSession]) -> dict[str, str]:
         """Return the `tenant_funds` of the changed keys, including those of a reload that comes meanwhile."""

@@ -104,6 +104,39 @@ def test_a_displaced_name_avoids_numbers_with_a_wallet_a_limit_or_a_reservation(
     assert engines.do(deposit).reason == RejectReason.TOO_MANY_ACCOUNTS
 
 
+def test_a_transfer_to_another_name_with_the_same_hash_is_no_repeat():
+    engines = Engines()
+    engines.do(Deposit("bank", 1, "desk", "USD", 100, RICH))
+    assert engines.do(Deposit("bank", 1, "desk", "USD", 100, POOR)).reason == RejectReason.TRANSFER_NUMBER_REUSED
+
+
+def test_a_removed_owners_deficit_is_covered_by_its_displaced_name():
+    engines = Engines()
+    engines.do(NameAccount("desk", RICH))
+    engines.do(Deposit("bank", 1, "desk", "USD", 100, POOR))
+    engines.do(Deposit("bank", 2, "other", "LOT", 1))
+    engines.buy(POOR)
+    engines.do(NewOrder(9, 3, Side.SELL, 1, 100), 8)
+    engines.do(Transfer("bank", 3, "desk", "other", "LOT", 1, POOR))
+    engines.do(engine.BustTrade(1))
+    for each in (engines.subject, engines.reference):
+        assert all(each.set_listed("desk", listed=listed) for listed in (True, False))
+    assert engines.do(Deposit("bank", 4, "desk", "LOT", 1, RICH)).reason == RejectReason.INVALID_OWNER
+    assert engines.do(Deposit("bank", 5, "desk", "LOT", 1, POOR)).id == 0
+
+
+def test_busted_lots_count_towards_no_minimum_and_no_maximum():
+    engines = Engines()
+    engines.do(engine.SetInstrumentRules(1, order_quantity_max=10, order_quantity_min=3, order_value_min=300))
+    engines.do(engine.SetLimits(RiskScope.SESSION, 7, order_quantity_max=10, order_value_max=1_000))
+    order = engines.do(NewOrder(1, 1, Side.BUY, 10, 100)).order_id
+    engines.do(NewOrder(2, 1, Side.SELL, 4, 100), 8)
+    engines.do(engine.BustTrade(1))
+    results = [engines.do(engine.ReplaceOrder(order_id=order, quantity=4 + lots)) for lots in (2, 3, 10, 11)]
+    reasons = [RejectReason.QUANTITY_BELOW_MINIMUM, None, None, RejectReason.QUANTITY_ABOVE_MAXIMUM]
+    assert [getattr(each, "reason", None) for each in results] == reasons
+
+
 def test_text_is_a_number_or_a_name_as_in_fix():
     assert command_body(Deposit("bank", 1, "", "USD", 1, "007")) == command_body(Deposit("bank", 1, "", "USD", 1, 7))
     for command in (Deposit("bank", 1, "", "USD", 1, ""), NameAccount("", "é" * 33), NameAccount("", "7")):

@@ -49,7 +49,7 @@ USER_RESULTS: dict[int, str] = {
     UserAction.DISABLE: "disabled: it is logged off and cannot log on again; `user kill` cancels its live orders",
     UserAction.ENABLE: "enabled: it can log on and place orders again",
     UserAction.KILL: "killed: its orders are being cancelled in all sessions, and new ones are rejected",
-    UserAction.RELEASE: "released: it can place orders again, unless it is disabled",
+    UserAction.RELEASE: "released: it can place orders again, unless it is disabled or frozen",
 }
 
 

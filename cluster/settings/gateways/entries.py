@@ -2,6 +2,7 @@
 
 api-key/NAME, fix-client/NAME   an `Entry`. With a `table` it is shared: every gateway serves it
 reach/KIND/NAME                 for one that is not shared: its value in each file that lists it, by place
+reuses/KIND/NAME                how often the name was added again after a removal
 """
 
 from collections.abc import Callable, Collection, Iterable, Mapping

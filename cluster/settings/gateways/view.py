@@ -24,7 +24,7 @@ class GatewayView:
     kind: str
     revision: int = field(default=0, compare=False)
     issued: dict[str, dict[str, Any]] = field(default_factory=dict[str, dict[str, Any]])
-    """The `secret` and `table` of each name that the gateway is to serve as the cluster has it."""
+    """The `secret`, `table` and any `reuses` of each name that the gateway is to serve as the cluster has it."""
     refused: dict[str, str] = field(default_factory=dict[str, str])
     """The gateway's revoked credentials in hex, each with its name."""
     pins: dict[str, int] = field(default_factory=dict[str, int])
@@ -83,6 +83,9 @@ def view_of(settings: Settings, kind: str, listed: dict[str, str]) -> GatewayVie
     """The view of a gateway whose file has these names and fingerprints."""
     rows, revoked = _rows(settings, kind).values(), settings.section("revoked")
     issued = {name: each for name, entry, each in rows if entry.secret and (entry.table is not None or name in listed)}
+    for full_name, count in settings.section("reuses").items():
+        if full_name.startswith(f"{kind}/") and (name := full_name.partition("/")[2]) in issued:
+            issued[name] = issued[name] | {"reuses": count}
     pins = {name: entry.pinned_at for name, entry, _ in rows if entry.pinned_at}
     displaced = [
         it for it, entry, _ in rows if entry.pinned_at and it in listed and listed[it] not in entry.fingerprints

@@ -12,7 +12,8 @@ type UserName = [u8; 16];
 /// The SHA-256 of an API key.
 pub type KeyHash = [u8; 32];
 
-/// Identifies the secret of a user or of a gateway's client: 4 bytes that identify the salt, and 12 of a salted hash.
+/// Identifies the secret of a user or of a gateway's client: 2 bytes that identify the salt, a big-endian u16 that
+/// counts the name's additions after a removal, and 12 bytes of a salted hash.
 /// All zeros if the secret is unknown.
 pub type SecretDigest = [u8; 16];
 

@@ -58,9 +58,12 @@ impl Engine {
             Some(binding) => binding.continues_with(&secret),
             None => !is_customer && !self.user_status(&owner).removed,
         };
-        // Even an empty wallet has a statement, and a bust can refill it.
-        let has_wallet = self.funds.wallets.in_order(Some(owner)).next().is_some();
-        let after = if is_same_person || !(is_customer || has_wallet || self.has_funds_or_orders(&owner)) {
+        // Even an empty wallet has a statement, and a bust can refill it. A user's key also reaches its tenants.
+        let has_wallet = |name: &UserName| self.funds.wallets.in_order(Some(*name)).next().is_some();
+        let is_in_use = |session| self.has_orders(session) || has_wallet(self.users.name(self.users.of(session)));
+        let sessions = || self.users.find(&owner).into_iter().flat_map(|user| self.users.sessions_of(user));
+        let is_safe = is_same_person || !(is_customer || has_wallet(&owner) || sessions().any(is_in_use));
+        let after = if is_safe {
             Binding::to(secret)
         } else {
             self.statuses.bump_revision();
@@ -70,8 +73,11 @@ impl Engine {
         self.credentials.bindings.insert(owner, after);
     }
 
+    /// A customer exists without such a credential, so it is as if it had never been listed.
     pub(super) fn unbind(&mut self, owner: &UserName) {
-        if let Some(binding) = self.credentials.bindings.get_mut(owner) {
+        if self.customer_status(owner).is_some() {
+            self.credentials.bindings.remove(owner);
+        } else if let Some(binding) = self.credentials.bindings.get_mut(owner) {
             binding.status = BindingStatus::Removed;
         }
     }

@@ -43,9 +43,9 @@ impl Engine {
     ) -> CommandResult {
         let changed = match *command {
             CustomerCommand::ListClient(client) => return self.list_client(session, &client, events),
-            CustomerCommand::SetStatus(name, action) => self.set_customer_status(name, action),
-            CustomerCommand::IssueKey(name, key) => self.issue_key(&name, key),
-            CustomerCommand::RevokeKey(name, hash) => self.revoke_key(&name, hash),
+            CustomerCommand::SetStatus(name, action) => self.set_customer_status(self.resolve_owner(name)?, action),
+            CustomerCommand::IssueKey(name, key) => self.issue_key(&self.resolve_owner(name)?, key),
+            CustomerCommand::RevokeKey(name, hash) => self.revoke_key(&self.resolve_owner(name)?, hash),
         }?;
         self.administered(session, command.template(), changed.is_none().into(), events);
         if let Some(user) = changed {

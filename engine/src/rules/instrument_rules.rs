@@ -56,7 +56,7 @@ impl Engine {
         {
             return Err(RejectReason::OutsideCollar);
         }
-        if rules.order_quantity_max.get().is_some_and(|max| entry.quantity > max) {
+        if rules.order_quantity_max.get().is_some_and(|max| self.size_of(entry) > max) {
             return Err(RejectReason::QuantityAboveMaximum);
         }
         if rules.order_value_max.get().is_some_and(|max| self.exceeds_value(entry, max)) {
@@ -68,11 +68,13 @@ impl Engine {
     /// Checks an order's total quantity or, since each of its slices trades apart, an iceberg's display quantity.
     fn check_minimums(&self, entry: &OrderEntry) -> CommandResult {
         let minimums = self.instrument_rules.minimums(entry.book);
-        let quantity = entry.quantity.min(entry.attributes.display_quantity.get().unwrap_or(i64::MAX));
+        let quantity = self.size_of(entry).min(entry.attributes.display_quantity.get().unwrap_or(i64::MAX));
         if minimums.quantity.get().is_some_and(|min| quantity < min) {
             return Err(RejectReason::QuantityBelowMinimum);
         }
-        if minimums.value.get().is_some_and(|min| !self.exceeds_value(&OrderEntry { quantity, ..*entry }, min - 1)) {
+        // A market order without any price to go by has the value 0, and trades nothing.
+        let exceeds = |value| self.exceeds_value(&OrderEntry { quantity, replaced: None, ..*entry }, value);
+        if minimums.value.get().is_some_and(|min| !exceeds(min - 1) && exceeds(0)) {
             return Err(RejectReason::ValueBelowMinimum);
         }
         Ok(())
@@ -95,12 +97,17 @@ impl Engine {
         self.check_minimums(&OrderEntry::of_replace(&self.books, slot, &replace))
     }
 
+    /// Returns the lots to which minimums and maximums apply: the total without busted fills.
+    pub(super) fn size_of(&self, entry: &OrderEntry) -> i64 {
+        entry.quantity - entry.replaced.map_or(0, |slot| self.busted_lots.of(&self.books, slot))
+    }
+
     /// Returns true if an order's value at its limit or stop price exceeds `max` ticks × lots. A market order is valued
     /// at the last (or reference) price or by its simulated execution, whichever is greater.
     pub(super) fn exceeds_value(&self, entry: &OrderEntry, max: i64) -> bool {
         let own_price = entry.price.or(entry.attributes.stop_price.get());
         let price = own_price.or_else(|| self.price_reference(entry.book));
-        let value = price.map_or(0, |price| i128::from(price) * i128::from(entry.quantity));
+        let value = price.map_or(0, |price| i128::from(price) * i128::from(self.size_of(entry)));
         value > max.into() || own_price.is_none() && self.would_cost_more(entry, max)
     }
 

@@ -5,6 +5,7 @@ use crate::engine::Engine;
 use crate::logic::CUSTOMERS;
 use crate::protocol::command::{TransferAction, WalletId};
 use crate::protocol::event::RejectReason;
+use crate::protocol::extensions::{AccountName, Extensions};
 use crate::venue::credentials::BindingStatus;
 use crate::venue::customers::CustomerStatus;
 use crate::venue::funds::is_trading_owner;
@@ -76,16 +77,16 @@ impl Engine {
     }
 
     /// Replaces the names in a transfer by their owners, up to the first that is rejected.
-    pub(super) fn resolve_transfer(&self, action: &mut TransferAction) -> CommandResult {
+    pub(super) fn resolve_transfer(&self, action: &mut TransferAction, names: &Extensions) -> CommandResult {
         match action {
             _ if self.logic_version < CUSTOMERS => Ok(()),
             TransferAction::Settle { .. } => Ok(()),
-            TransferAction::Deposit { wallet, .. } => self.resolve_payee(wallet),
+            TransferAction::Deposit { wallet, .. } => self.resolve_payee(wallet, names.account),
             TransferAction::Withdraw { wallet, .. } => self.resolve_payer(wallet),
             TransferAction::Move { wallet, to_owner, to_account, .. } => {
                 self.resolve_payer(wallet)?;
                 let mut payee = WalletId { owner: *to_owner, account: *to_account, ..*wallet };
-                self.resolve_payee(&mut payee).map(|()| *to_owner = payee.owner)
+                self.resolve_payee(&mut payee, names.to_account).map(|()| *to_owner = payee.owner)
             }
         }
     }
@@ -100,12 +101,13 @@ impl Engine {
     }
 
     /// An owner that nobody can use receives funds only to cover a deficit.
-    fn resolve_payee(&self, wallet: &mut WalletId) -> CommandResult {
+    fn resolve_payee(&self, wallet: &mut WalletId, name: Option<AccountName>) -> CommandResult {
         wallet.owner = self.existing_owner(wallet.owner)?;
         let is_removed = self.user_status(&wallet.owner).removed
             || self.customer_status(&wallet.owner) == Some(CustomerStatus::Closed)
             || matches!(self.credentials.status(&wallet.owner), Some(BindingStatus::Removed | BindingStatus::Locked));
-        let (total, held) = self.total_and_held(wallet);
+        let account = name.and_then(|name| self.account_names.find(&wallet.owner, &name)).unwrap_or(wallet.account);
+        let (total, held) = self.total_and_held(&WalletId { account, ..*wallet });
         if is_removed && total >= held { Err(RejectReason::InvalidOwner) } else { Ok(()) }
     }
 

@@ -53,7 +53,7 @@ impl Engine {
             return Err(RejectReason::RateExceeded);
         }
         let quantity_max = self.life_cycles.limit(order.book, limits.order_quantity_max, |revision| revision.lot);
-        if quantity_max.get().is_some_and(|max| order.quantity > max) {
+        if quantity_max.get().is_some_and(|max| self.size_of(order) > max) {
             return Err(RejectReason::QuantityAboveMaximum);
         }
         let value_max = self.life_cycles.limit(order.book, limits.order_value_max, Revision::value);

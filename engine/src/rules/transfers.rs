@@ -8,16 +8,23 @@ use crate::protocol::command::{SourceName, Transfer, TransferAction, WalletId, W
 use crate::protocol::event::RejectReason;
 use crate::protocol::extensions::Extensions;
 use crate::protocol::fees::Amount;
+use crate::protocol::hash;
 use crate::venue::funds::records::{DecidedTransfer, EXTERNAL_OWNER, PostingKind};
 use crate::venue::funds::{Funds, Payment, Withdrawal};
 
 impl Engine {
     /// Executes a transfer unless its number is consumed. Returns true for the repeat of one that succeeded.
     pub(super) fn transfer(&mut self, transfer: &Transfer, names: &Extensions) -> Result<bool, RejectReason> {
-        let (funds, number, digest) = (&mut self.funds, transfer.number, transfer.action.digest());
+        let (funds, number, unnamed) = (&mut self.funds, transfer.number, transfer.action.digest());
+        let digest = [names.account, names.to_account].into_iter().flatten().fold(unnamed, |digest, name| {
+            hash::chain_blocks(digest, &[i128::from_le_bytes(std::array::from_fn(|index| name.0[index]))])
+        });
         match funds.sources.get(&transfer.source) {
             _ if number == 0 => return Err(RejectReason::InvalidSource),
-            Some(source) if number <= source.last_number => return source.repeat(number, digest).map(|()| true),
+            // Earlier logic versions ignore the names, and a retry may span the upgrade.
+            Some(source) if number <= source.last_number => {
+                return source.repeat(number, [digest, unnamed]).map(|()| true);
+            }
             Some(source) if number - 1 > source.last_number => return Err(RejectReason::TransferGap),
             Some(_) => {}
             None if number == 1 && check::is_valid_symbol(&transfer.source) && funds.sources.len() < SOURCES_MAX => {}
@@ -25,7 +32,7 @@ impl Engine {
         }
         let (mut transfer, mut new_names) = (*transfer, NewNames::default());
         let claimed = self
-            .resolve_transfer(&mut transfer.action)
+            .resolve_transfer(&mut transfer.action, names)
             .and_then(|()| self.claim_transfer_names(&mut transfer.action, names, &mut new_names));
         let (funds, transfer) = (&mut self.funds, &transfer);
         let (wallet, amount) = funds.wallet_and_amount(transfer);

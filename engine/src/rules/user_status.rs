@@ -45,7 +45,7 @@ impl Engine {
         }
         let user = self.users.intern(name);
         let before = self.statuses.of(user);
-        let removed = !listed && (before.listed || before.removed);
+        let removed = !listed && (before.listed || before.removed) && self.customers.get(user).is_none();
         self.statuses.set(user, UserStatus { listed, removed, ..before });
         if !listed {
             self.unbind(&name);

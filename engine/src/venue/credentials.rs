@@ -4,9 +4,12 @@
 use crate::protocol::command::SecretDigest;
 use crate::venue::users::{OPERATOR, UserName};
 use std::collections::BTreeMap;
+use std::ops::Range;
 
-/// The first bytes of a digest, which identify its salt.
-const SALT_ID_BYTES: usize = 4;
+/// The parts of a [`SecretDigest`].
+const SALT_ID: Range<usize> = 0..2;
+const REUSES: Range<usize> = 2..4;
+const HASH: Range<usize> = 4..16;
 
 /// The status of an owner's credential. Snapshots store the numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,11 +42,13 @@ impl Binding {
     /// Returns true if `secret` is this owner's, or a rotation of it. After a restore, a rotation looks like a removal
     /// and a stranger's addition. Digests with different salts prove nothing, and must not lock out a whole venue.
     pub fn continues_with(&self, secret: &SecretDigest) -> bool {
-        let has_other_salt = self.secret[..SALT_ID_BYTES] != secret[..SALT_ID_BYTES];
+        let has_other_salt = self.secret[SALT_ID] != secret[SALT_ID];
+        let is_same = !has_other_salt && self.secret[HASH] == secret[HASH];
         match self.status {
-            BindingStatus::Listed => true,
-            BindingStatus::Restored => self.secret == *secret || has_other_salt,
-            BindingStatus::Removed => self.secret == *secret,
+            // A higher count reveals a removal that no gateway has reported.
+            BindingStatus::Listed => is_same || has_other_salt || secret[REUSES] <= self.secret[REUSES],
+            BindingStatus::Restored => is_same || has_other_salt,
+            BindingStatus::Removed => is_same,
             // A gateway with outdated settings may list the former secret, while another admits the new one.
             BindingStatus::Locked => false,
         }

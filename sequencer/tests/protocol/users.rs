@@ -82,8 +82,16 @@ fn every_command_of_the_engine_needs_a_role() {
                 assert_eq!(allowed, [false, true, true], "both limits and balances go by an account's number");
                 continue;
             }
+            if template == messages::list_client_codec::SBE_TEMPLATE_ID {
+                assert_eq!(allowed, [false; 3], "only a gateway lists its clients");
+                continue;
+            }
             assert_eq!(allowed.into_iter().filter(|allowed| *allowed).count(), 1, "{template}");
-            assert_eq!(allowed[2], (163..=166).contains(&template), "only transfers need the treasury role");
+            assert_eq!(
+                allowed[2],
+                matches!(template, 163..=166 | 170..=172),
+                "only transfers and customers need the treasury role"
+            );
         }
     }
     assert!(is_allowed(Roles(0), set_halt_codec::SBE_TEMPLATE_ID, HALTS - 1), "the engine refuses it");

@@ -27,6 +27,8 @@ OPEN, FREEZE, UNFREEZE, CLOSE = (SetCustomerStatus(action, "cy") for action in C
 KEY = IssueKey("cy", "ab" * 32)
 SESSION, TENANT = 20, "t one"
 OLD, NEW, SALTED = b"salt" + bytes([1] * 12), b"salt" + bytes([2] * 12), b"else" + bytes([3] * 12)
+OLD_AGAIN, NEW_AGAIN = (b"sand" + each[4:] for each in (OLD, NEW))
+"""The same salt, with a higher count of reuses."""
 CLIENT = ListClient("key:dan", TENANT, OLD, gateway=1)
 
 
@@ -160,6 +162,10 @@ def test_logic_8_credits_a_spelling_literally_and_those_funds_stay_within_reach(
     ("steps", "is_usable"),
     [
         ([NEW], True),
+        ([NEW_AGAIN], False),
+        ([OLD_AGAIN, NEW_AGAIN], True),
+        (["remove", OLD, NEW_AGAIN], False),
+        (["remove", OLD_AGAIN], True),
         (["remove"], False),
         (["remove", OLD], True),
         (["remove", NEW], False),
@@ -201,6 +207,25 @@ def test_a_name_without_a_wallet_or_an_order_passes_to_any_secret(market):
     assert results(market, CLIENT, replace(CLIENT, listed=False), replace(CLIENT, secret=NEW)) == [0, 0, 0]
 
 
-def test_a_user_who_is_listed_under_a_customers_name_locks_it(customer):
-    customer.engine.set_listed("cy", listed=True, secret=NEW)
-    assert deposit(customer, "cy") == "INVALID_OWNER"
+def test_a_user_who_is_listed_under_a_customers_name_locks_it_until_that_user_is_removed(customer):
+    for secret in OLD, NEW:
+        customer.engine.set_listed("cy", listed=True, secret=secret)
+        assert deposit(customer, "cy") == "INVALID_OWNER"
+        customer.engine.set_listed("cy", listed=False)
+        assert deposit(customer, "cy") == 0
+        customer.accept(SetUserStatus(UserAction.ENABLE, "cy"))
+
+
+def test_a_reused_name_is_locked_for_the_funds_of_its_tenants(market):
+    market.engine.set_listed("broker", listed=True, secret=OLD)
+    market.engine.session_opened(SESSION, "broker")
+    assert market.engine.set_tenant(SESSION, TENANT)
+    market.deposit(TENANT, "USD", 50)
+    market.engine.set_listed("broker", listed=False)
+    market.engine.set_listed("broker", listed=True, secret=NEW)
+    assert deposit(market, "broker") == "INVALID_OWNER"
+
+
+def test_customer_commands_take_every_spelling(customer):
+    commands = OPEN, KEY, FREEZE, RevokeKey("cy", None)
+    assert results(customer, *(replace(each, customer="user:cy") for each in commands)) == [1, 1, 0, 0]

@@ -32,7 +32,7 @@ from tests.engine.random_steps import Listed, Opened, Restore, Step, Tenant
 
 USERS, TENANTS, ALIASES = ["ann", "ben", "cy", "di"], ["t one", "t two"], ["key:a", "fix:b", "key:rather a long name"]
 NAMES = [*USERS * 3, *TENANTS, *ALIASES, "user:ann", "user:key:a", "venue:fees", "venue:x", "tenant:x", "key:", ""]
-SECRETS = [salt + bytes([byte] * 12) for salt, byte in ((b"salt", 1), (b"salt", 2), (b"else", 1))]
+SECRETS = [salt + bytes([byte] * 12) for salt, byte in ((b"salt", 1), (b"salt", 2), (b"sand", 2), (b"else", 1))]
 REASONS = "UNKNOWN_CUSTOMER CUSTOMER_CLOSED CUSTOMER_FROZEN CUSTOMER_NOT_EMPTY NAME_IN_USE INVALID_KEY UNKNOWN_KEY"
 
 

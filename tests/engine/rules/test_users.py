@@ -103,8 +103,10 @@ def test_a_status_change_needs_one_user_other_than_the_operator(users, command):
     assert users.do(command) == ["rejected: INVALID_USER"]
 
 
-def test_a_name_with_a_space_is_not_a_valid_user(users):
-    body = command_body(SetUserStatus(UserAction.KILL, "t-one")).replace(b"t-one", b"t one")
+def test_a_name_with_a_space_is_no_user_and_before_logic_9_no_tenant(users):
+    assert users.engine.apply(1, SetUserStatus(UserAction.KILL, "t nobody"))[0].reason.name == "INVALID_USER"
+    users.engine.follow_logic(8)
+    body = command_body(SetUserStatus(UserAction.KILL, "t one"))
     assert users.engine.execute_bytes(1, body)[0].reason.name == "INVALID_USER"
 
 

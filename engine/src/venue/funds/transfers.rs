@@ -28,9 +28,9 @@ impl Source {
     }
 
     /// Returns the result for a transfer whose number is already consumed.
-    pub fn repeat(&self, number: u64, digest: u64) -> Result<(), RejectReason> {
+    pub fn repeat(&self, number: u64, digests: [u64; 2]) -> Result<(), RejectReason> {
         match self.results.iter().nth_back((self.last_number - number) as usize) {
-            Some(&(original, result)) if original == digest => result,
+            Some(&(original, result)) if digests.contains(&original) => result,
             Some(_) => Err(RejectReason::TransferNumberReused),
             None => Err(RejectReason::TransferTooOld),
         }
