@@ -64,15 +64,16 @@ class Header:
         return [index for index, name in enumerate(self.names) if name and index not in self.columns.values()]
 
 
-def find_header(lines: list[str], names: Names, chosen: Mapping[str, str]) -> Header:
+def find_header(lines: list[str], names: Names, chosen: Mapping[str, str], *, is_strict: bool = False) -> Header:
     """Find the line that names the most fields; the first wins a tie.
 
     `chosen` maps fields to the user's names. An empty name leaves the field without a column.
+    If `is_strict`, spaces separate nothing, and a line is split into the most cells: `,customer` has two.
     """
     wanted = {**names, **{field: (name_key(name),) if name else () for field, name in chosen.items()}}
     headers = []
     for number, line in enumerate(lines, 1):
-        for separator in SEPARATORS + " ":
+        for separator in reversed(SEPARATORS) if is_strict else SEPARATORS + " ":
             cells = split(line.strip() if separator == " " else line, separator)
             present, columns = [name_key(cell) for cell in cells], {}
             taken = {name_key(name) for name in chosen.values()}
@@ -82,7 +83,7 @@ def find_header(lines: list[str], names: Names, chosen: Mapping[str, str]) -> He
                     columns[field] = present.index(name)
                     taken.add(name)
             headers.append(Header(number, separator, cells, columns))
-    return max(headers, key=lambda header: len(header.columns))
+    return max(headers, key=lambda header: (len(header.columns), -header.line, is_strict * len(header.names)))
 
 
 class CellBlock:
@@ -163,19 +164,30 @@ class TimeOrder:
 
 
 class CsvTable:
-    """A CSV file whose header names the `required` fields. Both opening and reading may raise ConfigError."""
+    """A CSV file whose header names the `required` fields. Both opening and reading may raise ConfigError.
+
+    A strict table is for rows whose effect is permanent. Its header must be unambiguous, and below the header it
+    skips only empty rows.
+    """
 
     def __init__(
-        self, path: Path, names: Names, required: Sequence[str], chosen: Mapping[str, str] | None = None
+        self,
+        path: Path,
+        names: Names,
+        required: Sequence[str],
+        chosen: Mapping[str, str] | None = None,
+        *,
+        is_strict: bool = False,
     ) -> None:
         has_column_option, chosen = chosen is not None, chosen or {}
-        self.path, self.chosen = path, chosen
+        self.path, self.chosen, self._is_strict = path, chosen, is_strict
         self.comments = 0
         """The number of titles, comments and repeated headers in the latest pass."""
         self.unterminated_line = 0
         """The number of the last line, once it is known to be a row without a line break."""
         self._marked_rows, self._line = 0, ""
-        self.header = header = find_header(first_lines(path), names, chosen)
+        lines = first_lines(path)
+        self.header = header = find_header(lines, names, chosen, is_strict=is_strict)
         if missing := [field for field in (*filter(chosen.get, chosen), *required) if field not in header.columns]:
             field, found = missing[0], ", ".join(repr(name[:QUOTED_MAX]) for name in header.names[:30])
             advice = f"name it {field!r}" + f", or add --column {field}=NAME" * has_column_option
@@ -185,6 +197,20 @@ class CsvTable:
         for index in header.columns.values():
             if present.count(present[index]) > 1:
                 raise ConfigError(f"{path} has two columns named {header.names[index]!r}: rename or remove one")
+        if is_strict:
+            self._check_unambiguous(names, lines)
+
+    def _check_unambiguous(self, names: Names, lines: list[str]) -> None:
+        """Raise ConfigError if two columns fit one field, or a line above the header may be a row."""
+        header = self.header
+        for field, candidates in names.items():
+            if len(found := [repr(name) for name in header.names if name_key(name) in candidates]) > 1:
+                raise ConfigError(f"{self.path} has ambiguous columns for the {field}, {' and '.join(found)}: keep one")
+        for number, line in enumerate(lines[: header.line - 1], 1):
+            title, *others = split(line, header.separator) or [""]
+            if any(others) or (title and " " not in title and not title.startswith("sep=")):
+                problem = f"may be a row, but the header is on line {header.line}: begin the file with its header"
+                raise ConfigError(f"{self.path}, line {number} {problem}")
 
     def blocks(self, on_open: OpenCallback | None = None) -> Iterator[CellBlock]:
         """The rows after the header, without empty lines, comments and repetitions of the header."""
@@ -238,7 +264,7 @@ class CsvTable:
             return True
         if not "".join(row).strip(" \t\x1a"):
             return False
-        if row == names or (row[0].startswith("#") and self._is_comment(row)):
+        if not self._is_strict and (row == names or (row[0].startswith("#") and self._is_comment(row))):
             self.comments += 1
             return False
         if len(row) > len(names) and "".join(row[len(names) :]).strip():
