@@ -1,6 +1,6 @@
 """Wraps the buffers that native code has written as Arrow record batches, without a copy."""
 
-from collections.abc import Iterable
+from collections.abc import Container, Iterable
 from typing import Any
 
 from seriatim.engine.state.limits import ASSET_DECIMALS_MAX
@@ -34,6 +34,20 @@ def schema_of(columns: Iterable[tuple[str, str]], decimals: int) -> pa.Schema:
         "bytes": pa.binary(),
     }
     return pa.schema([(name, types[kind]) for name, kind in columns])
+
+
+def with_decimals(schema: pa.Schema, names: Container[str], decimals: int) -> pa.Schema:
+    """The schema with this many places in the named columns."""
+    return pa.schema(each.with_type(pa.decimal128(DIGITS, decimals)) if each.name in names else each for each in schema)
+
+
+def fits(column: pa.Array, decimals: int) -> bool:
+    """True if no value of a decimal column needs more than this many places."""
+    try:
+        column.cast(pa.decimal128(DIGITS, decimals))
+    except pa.ArrowInvalid:
+        return False
+    return True
 
 
 def record_batch(schema: pa.Schema, exported: Exported) -> pa.RecordBatch:

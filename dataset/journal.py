@@ -11,7 +11,7 @@ from seriatim.dataset.diff import Diff, diff_event_log, diff_journals, is_event_
 from seriatim.dataset.omission import RangeWithOmission
 from seriatim.dataset.source import JournalRange, ProgressCallback
 from seriatim.dataset.state import JournalState
-from seriatim.dataset.tables import Table, check_decimals, decimals_for
+from seriatim.dataset.tables import DECIMALS, Table, check_decimals, finer_decimals
 from seriatim.dataset.times import MomentLike
 from seriatim.errors import ConfigError, InvalidMoment
 
@@ -30,9 +30,9 @@ class Journal:
     """
 
     def __init__(self, source: JournalRange, decimals: int | None = None) -> None:
-        if decimals is not None:
-            check_decimals(decimals)
-        self._decimals = decimals
+        self._decimals = DECIMALS if decimals is None else decimals
+        check_decimals(self._decimals)
+        self._finer: list[int] | None = None if decimals is None else []
         self.source = source
         """The range of blocks from which tables and states are computed."""
 
@@ -46,9 +46,9 @@ class Journal:
         return None
 
     def _priced_table(self, name: str) -> Table:
-        if self._decimals is None:
-            self._decimals = decimals_for(self.source)
-        return Table(self.source, name, decimals=self._decimals)
+        if self._finer is None:
+            self._finer = finer_decimals(self.source)
+        return Table(self.source, name, decimals=self._decimals, finer=self._finer)
 
     @property
     def first_seq(self) -> int:
@@ -179,7 +179,7 @@ def open_journal(
     `since` and `until` are inclusive. Each is a seq, a datetime, or text such as "10:15" or "2012-06-21 10:15 New
     York"; a time without a zone is in `zone`, by default UTC. `key` or `key_file` is the operator's key, needed only
     after `seriatim journal skip`. `decimals` is the number of decimal places of the tables' prices and quantities:
-    by default 9, or those of a finer tick or lot size. Reads call `on_progress(seq, last_seq)`.
+    by default 9, or more in a column whose values need them. Reads call `on_progress(seq, last_seq)`.
 
     Raises `JournalError` if the journal is missing or incomplete, InvalidMoment, and PositionGone.
     """

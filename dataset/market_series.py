@@ -148,7 +148,7 @@ def _activity(journal: "Journal", current: dict[int, int]) -> dict[int, tuple[in
 
 def _add_trades(journal: "Journal", series: MarketSeries, ids: list[int]) -> int:
     """Fill in the prices and volumes, and return the number of trades."""
-    count, decimals = 0, journal.trades.schema.field("price").type.scale
+    count, decimals = 0, max(field.type.scale for field in journal.trades.select("price", "quantity").schema)
     for batch in valid_trades(journal.source.to_end(), journal.last_seq, decimals):
         prices, quantities = (batch[name].cast(pa.float64()).to_numpy() for name in ("price", "quantity"))
         is_wanted = np.isin(batch["instrument"].to_numpy(), ids)

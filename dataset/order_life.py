@@ -12,6 +12,7 @@ import pyarrow.compute
 
 from seriatim._core.book_history import QueueWatch
 from seriatim.dataset.importing.csv_values import hashed_id
+from seriatim.engine.amounts import decimals_of
 from seriatim.engine.terms import instrument_of
 from seriatim.errors import OrderNotFound
 
@@ -213,7 +214,11 @@ def _queue_positions(part: "Journal", order_ids: set[int], events: pa.Schema) ->
         instruments = {int(terms["id"]): instrument_of(terms) for terms in replica.instruments()}
     rows = np.frombuffer(data, QUEUE_ROW)
     rows = rows[rows["seq"] >= part.first_seq]
-    terms, decimal = [instruments[each] for each in rows["instrument"].tolist()], events.field("price").type
+    terms = [instruments[each] for each in rows["instrument"].tolist()]
+
+    def column(values: list[Decimal], like: str) -> pa.Array:
+        least = events.field(like).type  # the orders ahead may need more places than these events
+        return pa.array(values, pa.decimal128(least.precision, max([least.scale, *map(decimals_of, set(values))])))
 
     def quantities(name: str) -> list[Decimal]:
         return [each.to_quantity(lots) for each, lots in zip(terms, rows[name].tolist(), strict=True)]
@@ -224,9 +229,9 @@ def _queue_positions(part: "Journal", order_ids: set[int], events: pa.Schema) ->
             "seq": rows["seq"],
             "time": pa.array(rows["time_ns"], events.field("time").type),
             "order_id": rows["order_id"],
-            "price": pa.array(prices, decimal),
-            "leaves_quantity": pa.array(quantities("leaves"), decimal),
+            "price": column(prices, "price"),
+            "leaves_quantity": column(quantities("leaves"), "leaves_quantity"),
             "orders_ahead": rows["orders_ahead"].astype(np.int64),
-            "quantity_ahead": pa.array(quantities("quantity_ahead"), decimal),
+            "quantity_ahead": column(quantities("quantity_ahead"), "leaves_quantity"),
         }
     )

@@ -12,7 +12,7 @@ import duckdb
 import pyarrow as pa
 
 from seriatim.dataset.source import JournalRange
-from seriatim.dataset.tables import TABLE_NAMES, Table, decimals_for
+from seriatim.dataset.tables import DECIMALS, TABLE_NAMES, Table, finer_decimals
 from seriatim.errors import QueryFailed
 
 T = TypeVar("T")
@@ -25,6 +25,10 @@ SETTINGS = {"autoinstall_known_extensions": False, "python_enable_replacements":
 INTERRUPT_INTERVAL_S = 0.05
 IMPLICIT_COLUMN_NODES = {"STAR", "POSITIONAL_REFERENCE", "NATURAL", "PIVOT", "SHOW_REF", "TABLE_FUNCTION"}
 """Kinds of nodes in DuckDB's syntax tree that can use a column without naming it."""
+OVERFLOW_ADVICE = (
+    "A decimal has 38 digits, and a product has the places of all its factors. Cast them first: "
+    "price::DECIMAL(38, 9) rounds to 9 places, and price::DOUBLE to about 15 digits."
+)
 NO_USER = """CREATE TEMP MACRO "user"() AS error('the table has no column user; trades has buy_user and sell_user')"""
 """Overrides DuckDB's `user`. Otherwise `WHERE user = 'alice'` silently matches nothing if there is no such column."""
 
@@ -35,7 +39,6 @@ def run_query(source: JournalRange, query: str, decimals: int | None = None) -> 
 
     Raises QueryFailed, or the error of a table's scan. Reading the stream may raise them too.
     """
-    decimals = decimals_for(source) if decimals is None else decimals
     with ExitStack() as stack:
         spill = stack.enter_context(tempfile.TemporaryDirectory(prefix="seriatim-sql-"))
         connection = stack.enter_context(duckdb.connect(config={**SETTINGS, "temp_directory": spill}))
@@ -48,13 +51,18 @@ class _Execution:
     """One query. DuckDB is called from a worker thread, because it would not notice Ctrl-C while it computes rows."""
 
     def __init__(
-        self, connection: duckdb.DuckDBPyConnection, worker: ThreadPoolExecutor, source: JournalRange, decimals: int
+        self,
+        connection: duckdb.DuckDBPyConnection,
+        worker: ThreadPoolExecutor,
+        source: JournalRange,
+        decimals: int | None,
     ) -> None:
         self._connection, self._worker = connection, worker
         self._on_progress, self._is_cancelled = source.on_progress, False
-        source = source.between()
+        self._decimals, self._finer = (DECIMALS, finer_decimals(source)) if decimals is None else (decimals, [])
+        self._source = source = source.between()
         source.on_progress = self._report
-        self._tables = [Table(source, name, decimals=decimals) for name in TABLE_NAMES]
+        self._tables = [Table(source, name, decimals=self._decimals) for name in TABLE_NAMES]
 
     def start(self, query: str) -> pa.RecordBatchReader | None:
         reader = self._call(lambda: self._open(query))
@@ -81,17 +89,20 @@ class _Execution:
         self._register()
         if (names := _named_columns(self._connection, query)) is not None:
             self._connection.sql(query)  # bind before pruning columns, so that an error can suggest any column
-            self._tables = [
-                table.select(*[name for name in table.schema.names if name in names] or table.schema.names[:1])
-                for table in self._tables
-            ]
-            self._register()
+        self._tables = [self._for_query(table, query, names) for table in self._tables]
+        self._register()
         result = self._connection.sql(query)
         if result is None:
             return None
         if len(set(map(str.lower, result.columns))) < len(result.columns):
             result = result.select("*")  # numbers the repeated names, as JSON and Parquet need
         return result.to_arrow_reader(MESSAGE_BATCH_ROWS if "messages" in query.lower() else BATCH_ROWS)
+
+    def _for_query(self, table: Table, query: str, names: set[str] | None) -> Table:
+        """The table with only the named columns. Widening costs a scan, so it applies only if the query names it."""
+        columns = [name for name in table.schema.names if names is None or name in names] or table.schema.names[:1]
+        finer = self._finer if table.name in query.lower() else ()
+        return Table(self._source, table.name, decimals=self._decimals, finer=finer).select(*columns)
 
     def _register(self) -> None:
         for table in self._tables:
@@ -103,6 +114,8 @@ class _Execution:
         except (duckdb.Error, pa.ArrowException, OSError) as error:
             if cause := next((table.error for table in self._tables if table.error), None):
                 raise cause from None
+            if re.search(r"Overflow in \w+ of DECIMAL|Max scale is|Overflow in HUGEINT", str(error)):
+                raise QueryFailed(f"{error}\n{OVERFLOW_ADVICE}") from error
             is_unknown_table = isinstance(error, duckdb.CatalogException) and "Table with name" in str(error)
             raise QueryFailed(f"{error}" + f"\nThe tables are {', '.join(TABLE_NAMES)}." * is_unknown_table) from error
 

@@ -51,7 +51,7 @@ File = tuple[str, pa.Table]
 
 class ParquetStore(Closeable):
     """A directory of Parquet files with a single writer. `decimals` is the scale of all prices and quantities in it.
-    With None, it grows when a value needs more.
+    It grows when a value needs more, but only in a directory for which it was never given.
 
     `interval_s` limits the pause between batches. The files of a day are merged once the directory has a day that is
     `merge_after_days` later; None never merges.
@@ -71,13 +71,14 @@ class ParquetStore(Closeable):
         self._folder, self.location = folder, str(folder.resolve())
         self._interval_s, self._merge_after_days = interval_s or INTERVAL_S, merge_after_days
         self.pause_s = 0.0
-        self._decimals_max = DECIMALS_MAX if decimals is None else decimals
+        self._decimals_max = DECIMALS_MAX
         self._overflowed: set[int] = set()
         scale = DECIMALS if decimals is None else decimals
         with _translated_errors(folder):
             initial = {
                 "journal": journal,
                 "decimals": scale,
+                "may_widen": decimals is None,
                 "has_stop_price": True,
                 "has_names": True,
                 "has_fee": True,
@@ -97,6 +98,8 @@ class ParquetStore(Closeable):
             raise ConfigError(f"{self._folder} belongs to another journal; use a new directory")
         if decimals not in (None, manifest["decimals"]):
             raise ConfigError(f"{self._folder} has {manifest['decimals']} decimals; use a new directory to change them")
+        if decimals is not None and manifest.get("may_widen"):
+            self._directory.commit({"may_widen": False})
         if (old := self._folder / FORMAT_1_INSTRUMENTS).exists():
             self._directory.commit({}, self._instruments_file(_read_instruments([old]).values()), [old.name])
         self._instruments = _read_instruments(self._folder.glob(f"{INSTRUMENTS}/*.parquet"))
@@ -146,6 +149,8 @@ class ParquetStore(Closeable):
 
     def _widen(self, tables: Iterable[history.Columns], ids: Iterable[int]) -> None:
         """Rewrite all files with more decimals, if the rows of these instruments need them."""
+        if not self._directory.manifest.get("may_widen"):  # an older directory's decimals may have been given
+            return
         decimals = self._directory.manifest["decimals"]
         instruments = (self._instruments[each] for each in ids if each in self._instruments)
         fine = [each for each in instruments if max(map(decimals_of, (each.tick_size, each.lot_size))) > decimals]

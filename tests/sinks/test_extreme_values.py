@@ -1,5 +1,6 @@
 """No value that the venue accepts stops a sink, and each is stored exactly."""
 
+import json
 from decimal import Decimal
 from itertools import count, product
 from pathlib import Path
@@ -9,10 +10,11 @@ import pyarrow.parquet as pq
 import pytest
 
 from seriatim import engine, open_journal
+from seriatim.dataset.sql import run_query
 from seriatim.dataset.tables import TABLE_NAMES
 from seriatim.engine import Asset, Deposit, FundedInstrument, Instrument, NewOrder, OrdType, Side, TimeInForce
 from seriatim.engine.amounts import EXACT
-from seriatim.errors import SeriatimError
+from seriatim.errors import QueryFailed, SeriatimError
 from tests.bus.bus_help import run_command
 from tests.dataset.written_venue import OPERATOR
 from tests.sinks.funded_venue import FundedVenue, assert_has_funds, query
@@ -119,6 +121,41 @@ def test_a_directory_gains_decimals_unless_they_are_fixed_or_its_values_too_larg
     assert store.fetch_all("SELECT DISTINCT typeof(price) FROM orders") == [(f"DECIMAL(38,{decimals})",)]
     assert (store.folder / "overflow").exists() == (decimals == 9)
     assert files < set(store.folder.rglob("*.parquet"))
+
+
+@pytest.mark.parametrize(("ticks", "places"), [(10**7, 9), (1, 16)])
+def test_only_a_column_whose_values_need_it_gains_decimals(tmp_path: Path, ticks: int, places: int):
+    with (venue := ExtremeVenue(tmp_path)).day():
+        venue.send(OPERATOR, Instrument(21, "UNUSED", Decimal("1e-18"), Decimal(1)))
+        venue.cross("1", "1", 2000)
+        venue.cross("1e-16", "1", ticks)
+    trades = open_journal(venue.folder).trades.to_arrow()
+    assert [trades[name].type.scale for name in ("price", "quantity")] == [places, 9]
+    assert "4000000" in run_command("journal", "sql", venue.folder, "SELECT sum(price * quantity) FROM trades", "--csv")
+
+
+def test_an_overflow_in_a_query_suggests_a_cast(tmp_path: Path):
+    with (venue := ExtremeVenue(tmp_path)).day():
+        venue.cross("1", "1", MOST)
+    source, sql = open_journal(venue.folder).source, "SELECT sum(price * quantity) FROM trades"
+    with pytest.raises(QueryFailed, match="price::DOUBLE"), run_query(source, sql) as rows:
+        list(rows or ())
+
+
+@pytest.mark.parametrize(("given", "decimals"), [("first", "8"), ("later", "9"), ("to 0.4.0", "9")])
+def test_given_decimals_outlast_a_run_without_them(tmp_path: Path, given: str, decimals: str):
+    venue, store = ExtremeVenue(tmp_path), ParquetReader(tmp_path / "tables")
+    if given == "later":
+        write(venue.record(), store)
+    write(venue.record(), store, "--decimals", decimals)
+    if given == "to 0.4.0":
+        fields = json.loads((manifest := store.folder / "place.json").read_text())
+        manifest.write_text(json.dumps({name: value for name, value in fields.items() if name != "may_widen"}))
+    with venue.day():
+        venue.cross("1e-16", "1", 1)
+    write(venue.record(), store)
+    write(venue.record(), store, "--decimals", decimals)
+    assert parquet_trades(store) == venue.trades
 
 
 def test_a_rollback_removes_overflow_rows(tmp_path: Path):
