@@ -1,7 +1,7 @@
 """Binds users and tenants to their secrets, and locks an owner whose name may have passed to a stranger."""
 
 from seriatim.engine.customers import ListClient
-from seriatim.engine.state.credentials import NO_SECRET, Binding, BindingStatus
+from seriatim.engine.state.credentials import NO_SECRET, UNCLAIMED, Binding, BindingStatus
 from seriatim.engine.state.engine_state import EngineState, UserStatus
 from seriatim.engine.state.limits import CLIENTS_MAX
 from seriatim.engine.state.rejection import check
@@ -31,6 +31,8 @@ def bind(state: EngineState, owner: str, secret: bytes) -> None:
     before = state.credentials.bindings.get(owner)
     if before is None:
         may_be_stranger = owner in state.customers or state.statuses.get(owner, UserStatus()).removed
+    elif before == UNCLAIMED:
+        may_be_stranger = any(secret[2:4])
     else:
         has_same_salt, has_other_hash = secret[:2] == before.secret[:2], secret[4:] != before.secret[4:]
         may_be_stranger = {
@@ -41,7 +43,8 @@ def bind(state: EngineState, owner: str, secret: bytes) -> None:
         }[before.status]
     holders = {*(it.owner for it in state.funds.totals), *(state.user(it.session) for it in state.live.values())}
     reached = {owner, *(each for each in state.users.values() if state.includes(owner, each))}
-    if may_be_stranger and (owner in state.customers or holders & reached):
+    awaits_funds = state.funds.assets and state.credentials.status(owner) is BindingStatus.RESTORED
+    if may_be_stranger and (owner in state.customers or awaits_funds or holders & reached):
         state.credentials.bindings[owner] = Binding(
             BindingStatus.LOCKED, before.secret if before else NO_SECRET, secret
         )

@@ -2,11 +2,12 @@
 
 from seriatim.engine.reference.extensions import count_bust
 from seriatim.engine.reference.risk import stop_grace_on_logon_change
+from seriatim.engine.state.credentials import UNCLAIMED
 from seriatim.engine.state.engine_state import Assignment, EngineState
 from seriatim.engine.state.limits import OPERATOR_RESERVE_DIVISOR, TRADES_RETAINED
 from seriatim.engine.state.order import Order
 from seriatim.engine.state.rejection import check
-from seriatim.engine.state.validation import OPERATOR
+from seriatim.engine.state.validation import OPERATOR, is_trader_name
 from seriatim.schemas import AssignedKind, RejectReason, RiskScope
 
 
@@ -58,6 +59,9 @@ def begin_epoch(state: EngineState, version: int) -> None:
         for risk in state.risks.values():
             risk.grace_until_ns = None
     _reset_busted_lots(state, version)
+    if state.logic_version < 9 <= version:
+        tenants = (it.owner for it in state.funds.totals if " " in it.owner and is_trader_name(it.owner))
+        state.credentials.bindings = dict.fromkeys(tenants, UNCLAIMED)
     state.logic_version = version
 
 

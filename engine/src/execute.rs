@@ -41,6 +41,9 @@ impl Engine {
         if is_allowed {
             self.reset_ownership(version);
             self.reset_busted_lots(version);
+            if self.logic_version < CUSTOMERS && version >= CUSTOMERS {
+                self.mark_unclaimed_tenants();
+            }
             if version < GRACE_PERIODS {
                 self.grace_periods = GracePeriods::default();
             }

@@ -39,3 +39,7 @@ class Credentials:
     def status(self, owner: str) -> BindingStatus | None:
         """Return the status of an owner's credential, if its secret is known."""
         return self.bindings[owner].status if owner in self.bindings else None
+
+
+UNCLAIMED = Binding(BindingStatus.RESTORED, NO_SECRET, NO_SECRET)
+"""The binding of a tenant whose wallet predates logic version 9, until a gateway lists it."""

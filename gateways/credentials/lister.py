@@ -22,7 +22,7 @@ from seriatim.client._owners import CUSTOMERS_LOGIC_VERSION, query_credentials
 from seriatim.config import ClientConfig
 from seriatim.engine import EventKind, FieldOutOfRangeError, tenant_owner
 from seriatim.engine.customers import ListClient
-from seriatim.engine.state.credentials import NO_SECRET, Binding, BindingStatus, Credentials
+from seriatim.engine.state.credentials import NO_SECRET, UNCLAIMED, Binding, BindingStatus, Credentials
 from seriatim.engine.values import owner_name
 from seriatim.errors import Disconnected, FollowRefused, SeriatimError
 from seriatim.schemas import FollowEnd
@@ -56,6 +56,8 @@ class ClientLister:
         self._must_compare, self._is_closed = True, False
         self._removed: set[tuple[str, ClientOwner]] = set()
         """The clients whose removal is unsent. It is sent even if the name is back, or that would be a rotation."""
+        self._departed: set[str] = set()
+        """The `UNCLAIMED` tenants that a single node's FIX gateway lacks. It has no record of earlier removals."""
         self.listed = Future[None]()
         """Done once the log has the last `update`."""
         self._changed, self._failures = threading.Condition(), ThrottledLog("seriatim.gateway")
@@ -146,7 +148,12 @@ class ClientLister:
         if self._id and not self._listed:  # the file may have moved, so a start claims its clients
             logged.aliases = {pair: gateway for pair, gateway in logged.aliases.items() if gateway == self._id}
         commands |= {each: name for each, name in additions.items() if removals or not _has(logged, each)}
-        return not commands or self._send(config, commands)
+        if commands and not self._send(config, commands):
+            return False
+        if self._id and self._prefix == "fix:":  # an API key's session has the digest of its secret
+            self._departed |= {owner for owner, binding in logged.bindings.items() if binding == UNCLAIMED}
+            self._departed -= {each.owner for each in additions}
+        return True
 
     def _commands(self, clients: set[tuple[str, ClientOwner]], *, listed: bool) -> dict[ListClient, str]:
         commands: dict[ListClient, str] = {}
@@ -156,7 +163,8 @@ class ClientLister:
                 alias = owner_name("name", self._prefix + name).decode()
             except FieldOutOfRangeError:
                 continue  # such a client cannot log on either
-            digest = secret_digest(salt, owner, secret.encode(), reuses) if listed and not user else NO_SECRET
+            count = reuses or int(not salt and owner in self._departed)
+            digest = secret_digest(salt, owner, secret.encode(), count) if listed and not user else NO_SECRET
             commands[ListClient(alias, owner, digest, self._id, listed)] = self._prefix + name
         return commands
 

@@ -1,6 +1,8 @@
 """Customers and reused names on real processes, from Python, the command line, HTTP and FIX."""
 
 import json
+import os
+import signal
 from contextlib import suppress
 from pathlib import Path
 
@@ -9,6 +11,7 @@ from websockets.exceptions import ConnectionClosed, InvalidStatus
 from websockets.sync.client import connect
 
 from seriatim import Client, administer, administer_many
+from seriatim.client._owners import query_owner
 from seriatim.engine import (
     CustomerAction,
     CustomerStatus,
@@ -18,9 +21,11 @@ from seriatim.engine import (
     SetCustomerStatus,
     Transfer,
 )
+from seriatim.engine.state.credentials import BindingStatus
 from seriatim.errors import CommandRejected, ConfigError, Disconnected, FollowRefused, LogonRefused
 from seriatim.gateways.http.keys import hash_of
 from tests.command_line import output_of
+from tests.gateways.customer_crowd import processes
 from tests.gateways.customer_venue import BID, CustomerVenue, customer_venue
 from tests.gateways.deployment import LongTimeoutClient
 from tests.waiting import TIMEOUT_S, wait_for
@@ -140,6 +145,49 @@ def test_a_new_secret_under_a_removed_name_is_locked_until_it_is_enabled(venue: 
         venue.operate(venue.deposit(owner))
     assert venue.admin("user", "enable", owner).returncode == 0
     assert logs_on(venue, kind, name, new)
+
+
+def test_a_removal_that_no_gateway_has_seen_is_no_rotation(tmp_path: Path):
+    with customer_venue(tmp_path, 3) as venue:
+        assert venue.admin("fix-client", "add", "ACME", tmp_path / "old").returncode == 0
+        venue.operate(venue.deposit("fix:ACME"))
+        commands = {each: (each / "cmdline").read_text().replace("\0", " ") for each in processes(venue.process.pid)}
+        (gateway,) = (int(each.name) for each, line in commands.items() if "gateway fix" in line)
+        os.kill(gateway, signal.SIGSTOP)
+        try:
+            for words in ("add", "OTHER", tmp_path / "other"), ("remove", "ACME"), ("add", "ACME", tmp_path / "new"):
+                venue.admin("fix-client", *words)  # the first one ends the gateway's poll
+        finally:
+            with suppress(ProcessLookupError):
+                os.kill(gateway, signal.SIGCONT)
+        wait_for(lambda: query_owner(venue.config, "fix:ACME").binding is BindingStatus.LOCKED)
+
+
+@pytest.mark.parametrize("event", ["move", "restore"])
+def test_a_fix_client_stays_protected_when_the_folder_or_the_operators_key_changes(tmp_path: Path, event: str):
+    with customer_venue(tmp_path) as venue:
+        assert venue.admin("fix-client", "add", "KEPT", tmp_path / "kept").returncode == 0
+        without = (venue.folder / "fix.toml").read_text()
+        assert venue.admin("fix-client", "add", "ACME", tmp_path / "old").returncode == 0
+        venue.operate(venue.deposit("fix:ACME"))
+        if event == "move":
+            venue.stop()
+            moved = venue.folder.rename(tmp_path / "moved")
+            venue.folder.symlink_to(moved)  # for the users file and the key
+            venue.folder = moved
+            venue.start()
+            venue.stop()
+            (moved / "fix.toml").write_text(without)
+            venue.start()
+            venue.admin("fix-client", "add", "ACME", tmp_path / "new")
+        else:
+            output_of("journal", "backup", venue.folder / "journal", tmp_path / "backup")
+            assert venue.admin("fix-client", "rotate", "ACME", tmp_path / "new").returncode == 0
+            assert venue.admin("operator-key", "rotate", tmp_path / "operator").returncode == 0
+            venue.stop()
+            output_of("journal", "restore", tmp_path / "backup", venue.folder / "journal")
+            venue.start()
+        assert query_owner(venue.config, "fix:ACME").binding is BindingStatus.LOCKED
 
 
 def test_a_restore_gives_nobody_the_funds_of_an_earlier_key_of_that_name(tmp_path: Path):

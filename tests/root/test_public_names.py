@@ -8,7 +8,7 @@ from pkgutil import iter_modules
 import pytest
 
 import seriatim
-from seriatim.client import AsyncClient, Client, Link, administer, administer_async
+from seriatim.client import AsyncClient, Client, Link, administer, administer_async, administer_many
 from seriatim.client._messages import SequencedMessage
 from seriatim.config import ClientConfig, NodeConfig, RecorderConfig
 from seriatim.dataset.backtesting.run import backtest
@@ -40,6 +40,7 @@ PUBLIC = {
     "Service": Service,
     "administer": administer,
     "administer_async": administer_async,
+    "administer_many": administer_many,
     "backtest": backtest,
     "follow": follow,
     "follow_async": follow_async,

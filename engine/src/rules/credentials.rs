@@ -52,6 +52,14 @@ impl Engine {
         Ok(())
     }
 
+    /// Call it when the log reaches [`CUSTOMERS`].
+    pub(crate) fn mark_unclaimed_tenants(&mut self) {
+        let owners = self.funds.wallets.in_order(None).map(|wallet| self.funds.wallets.id(wallet).owner);
+        for tenant in owners.filter(|owner| is_tenant_name(owner) && is_trading_owner(owner)) {
+            self.credentials.bindings.insert(tenant, Binding::UNCLAIMED);
+        }
+    }
+
     fn bind(&mut self, owner: UserName, secret: SecretDigest) {
         let (before, is_customer) = (self.credentials.bindings.get(&owner), self.customer_status(&owner).is_some());
         let is_same_person = match before {
@@ -62,7 +70,10 @@ impl Engine {
         let has_wallet = |name: &UserName| self.funds.wallets.in_order(Some(*name)).next().is_some();
         let is_in_use = |session| self.has_orders(session) || has_wallet(self.users.name(self.users.of(session)));
         let sessions = || self.users.find(&owner).into_iter().flat_map(|user| self.users.sessions_of(user));
-        let is_safe = is_same_person || !(is_customer || has_wallet(&owner) || sessions().any(is_in_use));
+        // The transfers that a restore has lost are sent again, and may open its first wallet.
+        let awaits_funds = self.has_funds() && self.credentials.status(&owner) == Some(BindingStatus::Restored);
+        let is_safe =
+            is_same_person || !(is_customer || awaits_funds || has_wallet(&owner) || sessions().any(is_in_use));
         let after = if is_safe {
             Binding::to(secret)
         } else {

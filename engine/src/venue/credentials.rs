@@ -35,6 +35,9 @@ pub(crate) struct Binding {
 }
 
 impl Binding {
+    /// That of a tenant whose wallet predates bindings. Any secret claims it, unless its name counts as reused.
+    pub const UNCLAIMED: Self = Self { status: BindingStatus::Restored, secret: [0; 16], listed: [0; 16] };
+
     pub fn to(secret: SecretDigest) -> Self {
         Self { status: BindingStatus::Listed, secret, listed: secret }
     }
@@ -45,6 +48,7 @@ impl Binding {
         let has_other_salt = self.secret[SALT_ID] != secret[SALT_ID];
         let is_same = !has_other_salt && self.secret[HASH] == secret[HASH];
         match self.status {
+            _ if *self == Self::UNCLAIMED => secret[REUSES] == [0; 2],
             // A higher count reveals a removal that no gateway has reported.
             BindingStatus::Listed => is_same || has_other_salt || secret[REUSES] <= self.secret[REUSES],
             BindingStatus::Restored => is_same || has_other_salt,

@@ -41,7 +41,9 @@ def credential(kind: str, name: str, fingerprint: str) -> bytes:
 
 def secret_digest(salt: str, owner: str, secret: bytes, reuses: int = 0) -> bytes:
     """The `SecretDigest` that binds an owner in the log. Without the salt, it confirms no guess of the secret."""
-    return _digest("salt", salt)[:2] + min(reuses, 0xFFFF).to_bytes(2) + _digest("secret", salt, owner, secret.hex())[:12]
+    return (
+        _digest("salt", salt)[:2] + min(reuses, 0xFFFF).to_bytes(2) + _digest("secret", salt, owner, secret.hex())[:12]
+    )
 
 
 def _digest(*parts: str) -> bytes:

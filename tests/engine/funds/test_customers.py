@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 
+from seriatim.auth._credentials import secret_digest
 from seriatim.engine import (
     Asset,
     BustTrade,
@@ -214,6 +215,22 @@ def test_a_user_who_is_listed_under_a_customers_name_locks_it_until_that_user_is
         customer.engine.set_listed("cy", listed=False)
         assert deposit(customer, "cy") == 0
         customer.accept(SetUserStatus(UserAction.ENABLE, "cy"))
+
+
+def test_after_a_restore_a_new_secret_cannot_receive_the_first_deposit_again(market):
+    market.accept(CLIENT)
+    market.engine.skip_ids(1_000)
+    assert [*results(market, replace(CLIENT, secret=NEW)), deposit(market, "key:dan")] == [1, "INVALID_OWNER"]
+
+
+@pytest.mark.parametrize("reuses", [0, 1])
+def test_a_wallet_of_logic_8_goes_to_the_first_secret_unless_its_name_is_reused(empty, reuses):
+    empty.engine.follow_logic(8)
+    empty.accept(Asset("USD", 2))
+    empty.deposit(TENANT, "USD", 50)
+    empty.engine.follow_logic(9)
+    empty.reload()
+    assert results(empty, replace(CLIENT, secret=secret_digest("", TENANT, b"any", reuses))) == [reuses]
 
 
 def test_a_reused_name_is_locked_for_the_funds_of_its_tenants(market):

@@ -26,6 +26,11 @@ def test_an_icebergs_slice_must_meet_the_minimums(harness):
     assert [harness.buy(1, 50, 100, display_quantity=lots) for lots in (3, 4, 5)] == [QUANTITY, VALUE, ["1 accepted"]]
 
 
+def test_a_market_order_without_any_price_is_not_called_too_small(harness):
+    harness.rules(order_value_min=500)
+    assert harness.sell(1, 1_000)[0] == "1 accepted"
+
+
 def test_a_market_order_is_valued_by_the_book_or_at_the_last_price(harness):
     harness.sell(1, 6, 100)
     harness.rules(order_value_min=500)

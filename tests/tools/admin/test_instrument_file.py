@@ -49,7 +49,7 @@ def test_an_old_file_undoes_no_amendment_or_delisting(tmp_path: Path):
     [
         ("symbol,tick\nASH,1", "no column for the lot_size"),
         ("symbol;tick;lot\nASH;1;1.000", "line 2.*ambiguous separator"),
-        (HEADER + "ASH,1,1\n#FIR,1,1\n", "line 3.*symbol or a comment"),
+        (HEADER + "ASH,1,1\n#FIR,1,1\n", "line 3.*name or a comment"),
         (HEADER + "ASH,1,100,5\nFIR,1,10", "line 3.*'id' is missing"),
         (HEADER + 'ASH,1,1,"5', "line 2.*quotation mark"),
         (HEADER, "no instrument"),
