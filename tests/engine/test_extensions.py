@@ -121,13 +121,15 @@ def test_a_removed_owners_deficit_is_covered_by_its_displaced_name():
     engines.do(engine.BustTrade(1))
     for each in (engines.subject, engines.reference):
         assert all(each.set_listed("desk", listed=listed) for listed in (True, False))
-    assert engines.do(Deposit("bank", 4, "desk", "LOT", 1, RICH)).reason == RejectReason.INVALID_OWNER
-    assert engines.do(Deposit("bank", 5, "desk", "LOT", 1, POOR)).id == 0
+    assert engines.do(Deposit("bank", 4, "desk", "LOT", 1, RICH), 8).reason == RejectReason.INVALID_OWNER
+    assert engines.do(Deposit("bank", 5, "desk", "LOT", 1, POOR), 8).id == 0
 
 
 def test_busted_lots_count_towards_no_minimum_and_no_maximum():
     engines = Engines()
-    engines.do(engine.SetInstrumentRules(1, order_quantity_max=10, order_quantity_min=3, order_value_min=300))
+    engines.do(
+        engine.SetInstrumentRules(instrument=1, order_quantity_max=10, order_quantity_min=3, order_value_min=300)
+    )
     engines.do(engine.SetLimits(RiskScope.SESSION, 7, order_quantity_max=10, order_value_max=1_000))
     order = engines.do(NewOrder(1, 1, Side.BUY, 10, 100)).order_id
     engines.do(NewOrder(2, 1, Side.SELL, 4, 100), 8)
@@ -181,7 +183,7 @@ def test_the_engines_agree_on_random_extensions_across_the_upgrade(rounds: int):
     seen = Counter[Any]()
     for seed in range(rounds):
         rng, engines = random.Random(seed), Engines(save_every=20, logic_version=8)
-        names = [struct.pack("<8I", rng.randint(0, 1), *rng.choices(range(6), k=7)) for _ in range(5)]
+        names = [struct.pack("<8I", rng.randint(0, 1), *rng.choices(range(6), k=7)) for _ in range(7)]
         for step in range(400):
             for each in (engines.subject, engines.reference) if step == 80 else ():
                 each.follow_logic(9)

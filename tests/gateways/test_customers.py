@@ -149,14 +149,15 @@ def test_a_new_secret_under_a_removed_name_is_locked_until_it_is_enabled(venue: 
 
 def test_a_removal_that_no_gateway_has_seen_is_no_rotation(tmp_path: Path):
     with customer_venue(tmp_path, 3) as venue:
-        assert venue.admin("fix-client", "add", "ACME", tmp_path / "old").returncode == 0
+        access = f"--cluster={venue.folder / 'cluster.toml'}", f"--key-file={venue.folder / 'operator.key'}"
+        assert venue.admin("fix-client", "add", "ACME", tmp_path / "old", *access).returncode == 0
         venue.operate(venue.deposit("fix:ACME"))
         commands = {each: (each / "cmdline").read_text().replace("\0", " ") for each in processes(venue.process.pid)}
         (gateway,) = (int(each.name) for each, line in commands.items() if "gateway fix" in line)
         os.kill(gateway, signal.SIGSTOP)
         try:
             for words in ("add", "OTHER", tmp_path / "other"), ("remove", "ACME"), ("add", "ACME", tmp_path / "new"):
-                venue.admin("fix-client", *words)  # the first one ends the gateway's poll
+                venue.admin("fix-client", *words, *access)  # the first one ends the gateway's poll
         finally:
             with suppress(ProcessLookupError):
                 os.kill(gateway, signal.SIGCONT)

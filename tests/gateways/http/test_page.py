@@ -408,7 +408,7 @@ def test_the_page_fits_a_cheap_coin_and_agrees_with_the_money(tmp_path: Path, br
 
 def test_the_ticket_sends_no_order_below_a_minimum(browser: Browser, tmp_path: Path):
     with market(tmp_path) as venue:
-        run_operator_command(venue, SetInstrumentRules(1, order_quantity_min=5, order_value_min=10))
+        run_operator_command(venue, SetInstrumentRules(instrument=1, order_quantity_min=5, order_value_min=10))
         venue.wait_until_published()
         log_in(browser, venue.web.port, KEYS["alice"])
         for quantity, result in ("4", "minimum quantity is 5"), ("9", "minimum value is 0.1"), ("10", "is in the book"):
