@@ -43,8 +43,7 @@ def bind(state: EngineState, owner: str, secret: bytes) -> None:
         }[before.status]
     holders = {*(it.owner for it in state.funds.totals), *(state.user(it.session) for it in state.live.values())}
     reached = {owner, *(each for each in state.users.values() if state.includes(owner, each))}
-    has_funds = state.funds.assets or state.funds.sources or state.funds.rates
-    awaits_funds = has_funds and state.credentials.status(owner) is BindingStatus.RESTORED
+    awaits_funds = state.funds.is_used and state.credentials.status(owner) is BindingStatus.RESTORED
     if may_be_stranger and (owner in state.customers or awaits_funds or holders & reached):
         state.credentials.bindings[owner] = Binding(
             BindingStatus.LOCKED, before.secret if before else NO_SECRET, secret

@@ -24,7 +24,7 @@ from seriatim.engine import (
 from seriatim.engine.state.credentials import BindingStatus
 from seriatim.errors import CommandRejected, ConfigError, Disconnected, FollowRefused, LogonRefused
 from seriatim.gateways.http.keys import hash_of
-from tests.command_line import output_of
+from tests.command_line import output_of, run_main
 from tests.gateways.customer_crowd import processes
 from tests.gateways.customer_venue import BID, CustomerVenue, customer_venue
 from tests.gateways.deployment import LongTimeoutClient
@@ -150,14 +150,14 @@ def test_a_new_secret_under_a_removed_name_is_locked_until_it_is_enabled(venue: 
 def test_a_removal_that_no_gateway_has_seen_is_no_rotation(tmp_path: Path):
     with customer_venue(tmp_path, 3) as venue:
         access = f"--cluster={venue.folder / 'cluster.toml'}", f"--key-file={venue.folder / 'operator.key'}"
-        assert venue.admin("fix-client", "add", "ACME", tmp_path / "old", *access).returncode == 0
+        output_of("admin", "fix-client", "add", "ACME", tmp_path / "old", *access)
         venue.operate(venue.deposit("fix:ACME"))
         commands = {each: (each / "cmdline").read_text().replace("\0", " ") for each in processes(venue.process.pid)}
         (gateway,) = (int(each.name) for each, line in commands.items() if "gateway fix" in line)
         os.kill(gateway, signal.SIGSTOP)
         try:
             for words in ("add", "OTHER", tmp_path / "other"), ("remove", "ACME"), ("add", "ACME", tmp_path / "new"):
-                venue.admin("fix-client", *words, *access)  # the first one ends the gateway's poll
+                run_main("admin", "fix-client", *words, *access)  # the first one ends the gateway's poll
         finally:
             with suppress(ProcessLookupError):
                 os.kill(gateway, signal.SIGCONT)
