@@ -131,8 +131,9 @@ class ClientLister:
             return True
         config, logged = replace(self._config(), timeout_s=TIMEOUT_S, reconnect_s=TIMEOUT_S), Credentials()
         try:
-            if compares and (logged := query_credentials(config, check=self._check_open)) is None:
+            if (found := query_credentials(config, check=self._check_open) if compares else logged) is None:
                 return False
+            logged = found
         except FollowRefused as refusal:
             if refusal.reason in (FollowEnd.UNSUPPORTED_VERSION, FollowEnd.NOT_ALLOWED):
                 return refusal.reason == FollowEnd.NOT_ALLOWED  # without the role `gateway`, it lists nobody

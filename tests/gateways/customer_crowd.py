@@ -45,7 +45,8 @@ def fill(venue: CustomerVenue, operator: Client, customers: int) -> None:
     venue.operate(*venue.sign_up("trader"), venue.deposit("trader", 10, "BTC"))
 
     def trade() -> bool:
-        return venue.request("trader", "/orders", [BID, BID | {"side": "sell"}]).body[1]["status"] == "filled"
+        _, sale = venue.request("trader", "/orders", [BID, BID | {"side": "sell"}]).body
+        return sale["order"]["status"] == "filled"
 
     trade()
     commands = (each for number in range(customers) for each in venue.sign_up(f"c{number}"))

@@ -112,7 +112,10 @@ def _read_wallets(reader: SectionReader, state: EngineState, parsed: Funds) -> N
         sums[asset] += funds.totals[wallet]
     reader.check(not any(sums.values()), "an asset whose balances do not sum to zero")
     for pending in parsed.withdrawals:
-        wallet, amount = Wallet(pending.owner, pending.account, pending.asset), units(pending.amount, pending.asset)
+        wallet, amount = (
+            Wallet(pending.owner, int(pending.account), pending.asset),
+            units(pending.amount, pending.asset),
+        )
         was_sent = 1 <= pending.number <= funds.sources.get(pending.source, Source()).last_number
         is_valid = was_sent and wallet in funds.totals and 0 < amount <= funds.maximum(pending.asset)
         reader.check(is_valid, "an invalid withdrawal")

@@ -34,7 +34,7 @@ class FundsRoutes:
     async def balances(self, request: Request) -> Response:
         """List your wallets, by account and asset. They reflect all that the venue has acknowledged."""
         _, funds = await self._read(request)
-        pending = defaultdict[tuple[int, str], Decimal](Decimal)
+        pending = defaultdict[tuple[int | str, str], Decimal](Decimal)
         for each in funds.withdrawals:
             pending[each.account, each.asset] = EXACT.add(pending[each.account, each.asset], each.amount)
         return JsonResponse([_balance(each, pending[each.account, each.asset]) for each in funds.balances])
