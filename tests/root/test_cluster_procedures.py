@@ -148,7 +148,7 @@ def rolling_upgrade(operator: Operator, venue: ClusterVenue) -> None:
         command, steps = operator.read("membership", "Upgrade")
         operator.type(command, f"--timeout {TIMEOUT_S}")
         operator.follow(steps)
-        assert settled_status(venue)["logic_version"] == 8
+        assert settled_status(venue)["logic_version"] == 9
 
 
 def repair_a_segment(operator: Operator, venue: ClusterVenue) -> None:

@@ -42,6 +42,8 @@ def test_the_examples_of_a_page_run_as_shown(page: str, tmp_path: Path):
         schema = next(text for language, text in BLOCK.findall(pages()[page].read_text()) if language == "xml")
         (tmp_path / "quotes.xml").write_text(schema)
     with Reader(tmp_path) as reader:
+        if page == "guides/customers":
+            reader.start_venue(next(iter(blocks(pages()[page].read_text()))).text.splitlines()[0])
         for block in blocks(pages()[page].read_text()):
             reader.run(block)
         reader.stop_servers()
