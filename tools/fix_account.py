@@ -24,8 +24,8 @@ def account(*, names: tuple[str, ...], owner: str | None, as_json: bool, **conne
     """Print the account number of each Account (1) name. Tables and sinks use that number.
 
     With --owner, the venue gives each new name its permanent number, which needs the role `administer` or `treasury`.
-    Without it, this prints each name's hash, and fails if two are equal. The hash is the name's number unless its owner
-    has an earlier name with that hash.
+    Without it, this prints each name's hash, and fails if two are equal. The hash is the name's number unless
+    another name has that number.
 
     \b
     Examples:
