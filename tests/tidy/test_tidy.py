@@ -119,7 +119,8 @@ def test_every_command_has_help_with_examples():
 def leaves(command: click.Command) -> list[click.Command]:
     """The command, or the commands of a group."""
     if isinstance(command, click.Group):
-        return [leaf for child in command.commands.values() for leaf in leaves(child)]
+        context = click.Context(command)
+        return [leaf for name in command.list_commands(context) for leaf in leaves(command.get_command(context, name))]
     return [command]
 
 
