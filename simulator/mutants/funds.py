@@ -17,8 +17,8 @@ FUNDS_MUTANTS = (
     _mutant(
         "acknowledge the retry of a refused transfer",
         "venue/funds/transfers.rs",
-        "if original == digest => result,",
-        "if original == digest => if PLANTED { Ok(()) } else { result },",
+        "if digests.contains(&original) => result,",
+        "if digests.contains(&original) => if PLANTED { Ok(()) } else { result },",
     ),
     _mutant(
         "let a withdrawal spend held funds",
