@@ -13,6 +13,7 @@ from seriatim._common.log import Log
 from seriatim._core.member import Member
 from seriatim._core.tls import ServerCertificate
 from seriatim.aeron import Counter
+from seriatim.auth._holders import Holders
 from seriatim.cluster.certificates import TlsContext, tls_context
 from seriatim.cluster.config import ClusterConfig
 from seriatim.cluster.failure_detector import FailureDetector
@@ -83,6 +84,7 @@ class MemberRun(Closeable):
             _check_logic_version(config, replica)
             log_trading_if_restored(self.writer.meta, replica, log)
             self._resources = NodeResources(stack, config, cluster.cluster_id, certificate)
+            self._holders = Holders(config.journal.resolve(), sees_rotations=False)  # a member can skip revisions
             self._watchdog = self._resources.watchdog(self.writer, self._set_moved, None)
             self._reports = MemberReports(self._resources.aeron, cluster.cluster_id, member_id, self.writer.folder)
             self._native = _create(self._resources, config, cluster, member_id, writer=self.writer, replica=replica)
@@ -160,7 +162,7 @@ class MemberRun(Closeable):
 
         This includes `listed_users_only` and `session_expiry_ns`. For another expiry, a leader then opens a new epoch.
         """
-        native_config = self._resources.native_config | native_users(config, salt or None)
+        native_config = self._resources.native_config | native_users(config, self._holders if salt else None, salt)
         self._native.replace_users(native_config, rules, _settings_digest(config), revision, timeout_ms)
 
     @property
@@ -318,6 +320,4 @@ def _create(
         "core": config.core,
         "settings_digest": _settings_digest(config),
     }
-    # The digests of the users' keys wait for the cluster's salt, which `set_users` brings.
-    unbound = {"listed": dict.fromkeys(resources.native_config["listed"], bytes(16))}
-    return Member(resources.native_config | unbound, fields, replica.release())
+    return Member(resources.native_config, fields, replica.release())

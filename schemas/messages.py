@@ -3393,8 +3393,8 @@ class ListClient(Message, schema=SCHEMA, template_id=173, block_length=57):
     alias = Field(Text(16, "ascii"), at=0, id=10607)  # the client's name in commands, such as key:bob
     # Name in the venue's user list; empty for the holder of the venue key.
     owner = Field(Text(16, "ascii"), at=16, id=10478)
-    # 2 bytes that identify a salt, 2 that count a name's reuses, and 12 of a secret's salted hash; zeros if
-    # unknown.
+    # A byte with a name's reuses, plus 128 for a successor; 7 bytes of its holder's id; and 8 of a secret's salted
+    # hash; zeros if unknown.
     secret = Field(Bytes(16), at=32, id=10600)
     gateway = Field(UINT64, at=48, id=10608)  # lets a starting gateway recognise the clients that it has listed
     listed = Field(Enumeration(Boolean, UINT8), at=56, id=10122)

@@ -70,7 +70,7 @@
     <type name="CommandKey" primitiveType="uint8" length="16" description="Idempotency key: random, or a hash of a key supplied to the client."/>
     <type name="SessionName" primitiveType="char" length="64" characterEncoding="UTF-8" description="Text of at most 64 bytes; empty for none."/>
     <type name="ClientTag" primitiveType="uint8" length="16" description="Opaque value stored with a session, by which a gateway recognises its client; zeros for none."/>
-    <type name="SecretDigest" primitiveType="uint8" length="16" description="2 bytes that identify a salt, 2 that count a name's reuses, and 12 of a secret's salted hash; zeros if unknown."/>
+    <type name="SecretDigest" primitiveType="uint8" length="16" description="A byte with a name's reuses, plus 128 for a successor; 7 bytes of its holder's id; and 8 of a secret's salted hash; zeros if unknown."/>
     <type name="SettingName" primitiveType="char" length="64" characterEncoding="ASCII" description="Name of an entry of a cluster's settings."/>
     <type name="SettingPart" primitiveType="uint8" length="112" description="Part of an entry's encrypted value."/>
     <type name="Symbol" primitiveType="char" length="16" characterEncoding="ASCII"/>

@@ -6,7 +6,6 @@ import ssl
 import sys
 from collections.abc import Iterator
 from datetime import UTC, datetime
-from importlib import import_module
 from pathlib import Path
 from typing import Any
 
@@ -15,6 +14,7 @@ import click
 from seriatim.errors import ConfigError, FixRejected, NoAnswer
 from seriatim.gateways.fix.client import REJECT, RESERVED_TAGS, SESSION_KINDS, FixClient
 from seriatim.gateways.fix.message import Message, format_value
+from seriatim.tools.lazy_group import LazyGroup
 from seriatim.tools.options.param_types import Duration, NonEmptyPath, Number
 from seriatim.tools.options.shared import FILE, option
 
@@ -52,19 +52,12 @@ class FieldList(click.ParamType):
         return fields
 
 
-class _Group(click.Group):
-    """Imports `account` on demand, because it needs the venue's client and numpy."""
-
-    def list_commands(self, ctx: click.Context) -> list[str]:
-        return ["account", *super().list_commands(ctx)]
-
-    def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
-        if cmd_name == "account":
-            return import_module("seriatim.tools.fix_account").account
-        return super().get_command(ctx, cmd_name)
-
-
-@click.group("fix", cls=_Group)
+@click.group(
+    "fix",
+    cls=LazyGroup,
+    prefix="seriatim.tools.fix_",
+    summaries={"account": "Map Account (1) names to account numbers."},
+)
 def command() -> None:
     """Send FIX messages from the shell.
 

@@ -20,7 +20,7 @@ from seriatim.tools.options.shared import option
 @owner_option
 @connection_options
 @option("--json", "as_json", is_flag=True, help="Print one JSON line per name.")
-def account(*, names: tuple[str, ...], owner: str | None, as_json: bool, **connection: Any) -> None:
+def command(*, names: tuple[str, ...], owner: str | None, as_json: bool, **connection: Any) -> None:
     """Print the account number of each Account (1) name. Tables and sinks use that number.
 
     With --owner, the venue gives each new name its permanent number, which needs the role `administer` or `treasury`.

@@ -2,11 +2,11 @@
 
 import sys
 from collections.abc import Callable
-from importlib import import_module
 
 import click
 
 from seriatim._common.base_error import SeriatimError
+from seriatim.tools.lazy_group import LazyGroup
 from seriatim.venue.runtime.signals import INTERRUPTED, Terminated, exit_on_interrupt, raise_on_terminate
 
 COMMANDS = {
@@ -42,26 +42,6 @@ are here so that `--help` imports none of them.
 """
 
 
-class LazyGroup(click.Group):
-    """Imports a command's module on demand, so that a node does not load the benchmarks' dependencies."""
-
-    def list_commands(self, ctx: click.Context) -> list[str]:  # noqa: ARG002
-        return list(COMMANDS)
-
-    def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
-        if cmd_name not in COMMANDS:
-            return None
-        with exit_on_interrupt():
-            command = import_module(f"seriatim.tools.{cmd_name}").command
-        if on_loaded := ctx.obj:
-            on_loaded()
-        return command
-
-    def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:  # noqa: ARG002
-        with formatter.section("Commands"):
-            formatter.write_dl(list(COMMANDS.items()))
-
-
 def print_version(context: click.Context, _: click.Parameter, is_given: bool) -> None:
     if not is_given or context.resilient_parsing:
         return
@@ -71,7 +51,12 @@ def print_version(context: click.Context, _: click.Parameter, is_given: bool) ->
     context.exit()
 
 
-@click.group(cls=LazyGroup, context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 110})
+@click.group(
+    cls=LazyGroup,
+    prefix="seriatim.tools.",
+    summaries=COMMANDS,
+    context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 110},
+)
 @click.option(
     "--version",
     is_flag=True,

@@ -8,10 +8,13 @@ from seriatim.engine.state.rejection import check
 from seriatim.engine.state.validation import OPERATOR, is_alias, is_trader_name
 from seriatim.schemas import RejectReason
 
+PRESENT = BindingStatus.LISTED, BindingStatus.LOCKED
+IN_DOUBT = BindingStatus.RESTORED, BindingStatus.LOCKED
+
 
 def list_client(state: EngineState, command: ListClient) -> bool:
     """List or remove a gateway's client. Return True if its owner is locked."""
-    owner, aliases = command.owner, state.credentials.aliases
+    owner, aliases, binding = command.owner, state.credentials.aliases, state.credentials.bindings.get(command.owner)
     check(is_alias(command.alias) and is_trader_name(owner) and owner != OPERATOR, RejectReason.INVALID_OWNER)
     if command.listed:
         has_capacity = max(len(aliases), len(state.credentials.bindings)) < CLIENTS_MAX
@@ -19,7 +22,9 @@ def list_client(state: EngineState, command: ListClient) -> bool:
         aliases[command.alias, owner] = command.gateway
         if " " in owner:
             bind(state, owner, command.secret)
-    else:
+    elif command.secret == NO_SECRET or (
+        binding and binding.status in PRESENT and binding.listed[8:] == command.secret[8:]
+    ):
         aliases.pop((command.alias, owner), None)
         if " " in owner and all(owner != other for _, other in aliases):
             set_status(state, owner, BindingStatus.REMOVED)
@@ -28,22 +33,22 @@ def list_client(state: EngineState, command: ListClient) -> bool:
 
 def bind(state: EngineState, owner: str, secret: bytes) -> None:
     """Record that an owner is listed with this secret."""
-    before = state.credentials.bindings.get(owner)
+    before, (is_successor, reuses) = state.credentials.bindings.get(owner), divmod(secret[0], 128)
     if before is None:
-        may_be_stranger = owner in state.customers or state.statuses.get(owner, UserStatus()).removed
+        may_be_stranger = is_successor or owner in state.customers or state.statuses.get(owner, UserStatus()).removed
     elif before == UNCLAIMED:
-        may_be_stranger = any(secret[2:4])
+        may_be_stranger = is_successor or reuses
     else:
-        has_same_salt, has_other_hash = secret[:2] == before.secret[:2], secret[4:] != before.secret[4:]
+        has_other_holder, has_other_hash = secret[1:8] != before.secret[1:8], secret[8:] != before.secret[8:]
         may_be_stranger = {
-            BindingStatus.LISTED: has_same_salt and has_other_hash and secret[2:4] > before.secret[2:4],
-            BindingStatus.RESTORED: has_same_salt and has_other_hash,
-            BindingStatus.REMOVED: not has_same_salt or has_other_hash,
+            BindingStatus.LISTED: has_other_hash and reuses > before.secret[0] % 128,
+            BindingStatus.RESTORED: has_other_hash and has_other_holder,
+            BindingStatus.REMOVED: has_other_hash,
             BindingStatus.LOCKED: True,
         }[before.status]
     holders = {*(it.owner for it in state.funds.totals), *(state.user(it.session) for it in state.live.values())}
     reached = {owner, *(each for each in state.users.values() if state.includes(owner, each))}
-    awaits_funds = state.funds.is_used and state.credentials.status(owner) is BindingStatus.RESTORED
+    awaits_funds = state.funds.is_used and (before.status in IN_DOUBT if before else is_successor)
     if may_be_stranger and (owner in state.customers or awaits_funds or holders & reached):
         state.credentials.bindings[owner] = Binding(
             BindingStatus.LOCKED, before.secret if before else NO_SECRET, secret

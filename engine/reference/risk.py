@@ -80,7 +80,7 @@ def may_create_entry(state: EngineState, user: str) -> bool:
     """Return True if a session may create its own risk entry. A user's entry count must be below the number of free
     entries.
     """
-    available = owner_limit(RISK_ENTRIES_OWN_MAX, state.logic_version) - len(state.risks)
+    available = owner_limit(2 * RISK_ENTRIES_OWN_MAX, state.logic_version) // 2 - len(state.risks)
     if not user:
         return available > 0
     return state.quota_used(user, [number for scope, number in state.risks if scope == RiskScope.SESSION]) < available

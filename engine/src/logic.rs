@@ -129,5 +129,5 @@ pub const SCHEMA_VERSION_OF_KEYS: u16 = 5;
 
 /// Returns the limit of risk entries, restricted users, owners' rates or withdrawals under a logic version.
 pub(crate) fn owner_limit(latest: usize, logic_version: u32) -> usize {
-    if logic_version >= OWNER_CAPACITY { latest } else { latest / 4 }
+    if logic_version >= OWNER_CAPACITY { latest } else { 1 << 16 }
 }

@@ -36,7 +36,7 @@ TRADES_RETAINED = 65_536
 """Number of recent trades that can be busted."""
 RESTRICTED_USERS_MAX = 2**18
 RISK_ENTRIES_MAX = 2**18
-RISK_ENTRIES_OWN_MAX = 2**17
+RISK_ENTRIES_OWN_MAX = RISK_ENTRIES_MAX // 2
 """Once this many risk entries exist, sessions can no longer create entries for themselves."""
 RATE_INTERVAL_MIN_NS = 1_000_000
 RATE_INTERVAL_MAX_NS = 3_600_000_000_000
@@ -68,7 +68,7 @@ WITHDRAWALS_MAX = 2**18
 
 def owner_limit(latest: int, logic_version: int) -> int:
     """Return the limit of risk entries, restricted users, owners' rates or withdrawals under a logic version."""
-    return latest if logic_version >= 9 else latest // 4
+    return latest if logic_version >= 9 else 2**16
 
 
 add_aliases(globals())

@@ -53,7 +53,7 @@ class CredentialFollower(Closeable):
 
     def __init__(self, kind: str, venue: ClientConfig, values: dict[str, Value], file: Path | None) -> None:
         self._values, listed, self._is_generated = values, _fingerprints(values), is_generated(file)
-        self._file, self._place = file, f"{socket.gethostname()}:{file.absolute() if file else kind}"
+        self.file, self._place = file, f"{socket.gethostname()}:{file.absolute() if file else kind}"
         self._objections: dict[str, Objection] = {}
         self._compared: tuple[object, list[Difference]] = None, []
         self._log = ThrottledLog("seriatim.gateway")
@@ -88,9 +88,9 @@ class CredentialFollower(Closeable):
         return bool(self.view.revision and (self.view.pins or self._notes.baseline or self._notes.dropped))
 
     @property
-    def complete_file(self) -> Path | None:
-        """The gateway's file, unless its cluster may have credentials that it has not learned yet."""
-        return self._file if self._is_connected or not self.is_cluster else None
+    def is_complete(self) -> bool:
+        """False if the gateway's cluster may have credentials that it has not learned yet."""
+        return self._is_connected or not self.is_cluster
 
     def entries(self) -> dict[str, Value]:
         """The planner's entries for the file as last read."""

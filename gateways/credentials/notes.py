@@ -19,7 +19,7 @@ class Notes:
     """
 
     def __init__(self, file: Path | None, kind: str, listed: dict[str, str], tables: dict[str, Value]) -> None:
-        self._store = None if file is None else SettingsStore(_anchor(file))
+        self._store = None if file is None else SettingsStore(state_anchor(file))
         self._stored = (self._store and self._store.load("gateway")) or {}
         self.baseline: dict[str, str] = self._stored.get("baseline", listed)
         """The file's fingerprints as they were last reported, or else as they were first read."""
@@ -78,7 +78,8 @@ class Notes:
             log.warning("edits of this gateway's file will need a reload, not a restart", error=str(error))
 
 
-def _anchor(file: Path) -> Path:
+def state_anchor(file: Path) -> Path:
+    """The path to which a gateway adds the endings of the files that it writes."""
     state = os.environ.get("STATE_DIRECTORY", "").partition(":")[0]
     if not state or os.access(file.resolve().parent, os.W_OK):
         return file

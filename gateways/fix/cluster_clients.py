@@ -6,10 +6,11 @@ from typing import Any
 
 from seriatim._common.deltas import DerivedTable
 from seriatim.auth._credentials import client_fingerprint, credential
+from seriatim.auth._holders import Secret
 from seriatim.cluster.settings.gateways.entries import credential_value
 from seriatim.cluster.settings.gateways.view import GatewayView
 from seriatim.cluster.settings.planner import SECRETS, Value
-from seriatim.gateways.credentials.lister import ClientOwner
+from seriatim.gateways.credentials.listing import ClientOwner
 from seriatim.gateways.fix.settings import Counterparty, FixConfig
 
 NOBODY = Counterparty(comp_id="NOBODY", disabled=True)
@@ -79,12 +80,11 @@ def with_cluster_clients(config: FixConfig, view: GatewayView, *, is_closed: boo
 
 def client_owners(config: FixConfig, view: GatewayView) -> dict[str, ClientOwner]:
     """The owner of each trading client. A disabled one keeps its owner, unless it is revoked or a placeholder."""
-    # On a single node the gateway's key hides the passwords. It is no salt, because a new salt excuses a new secret.
-    key, refused = "" if view.tag_key else config.venue.key.hex(), set(view.refused.values())
+    salt, refused = view.tag_key or config.venue.key.hex(), set(view.refused.values())
 
     def tenant(party: Counterparty) -> ClientOwner:
         label, reuses = tenant_label(party.comp_id, config.comp_id), view.issued.get(party.comp_id, {}).get("reuses", 0)
-        return ClientOwner("", label, key + _fingerprint(party, config), view.tag_key, reuses)
+        return ClientOwner("", label, Secret(_fingerprint(party, config), salt, reuses))
 
     return {
         party.comp_id: ClientOwner(party.user) if party.user else tenant(party)

@@ -11,10 +11,11 @@ from seriatim._common.log import Log
 from seriatim._reload.gateway_clients import GatewayClient, client_page
 from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim._transport.session_claim import NO_TAG
+from seriatim.auth._holders import Secret
 from seriatim.client._named_sessions import GatewaySession, NamedSession, gateway_sessions, named_sessions, session_key
 from seriatim.config import ClientConfig
 from seriatim.errors import NoAnswer, SeriatimError
-from seriatim.gateways.credentials.lister import ClientOwner
+from seriatim.gateways.credentials.listing import ClientOwner
 from seriatim.gateways.http.cluster_keys import ClusterKey, credential_of
 from seriatim.gateways.http.key_sessions import (
     DIGEST_BYTES,
@@ -69,7 +70,7 @@ class KeyDirectory:
         config: Callable[[], ClientConfig],
         logs_on: Callable[[Owner], bool],
         record_tag: Callable[[KeySession, str], Awaitable[None]],
-        on_owners: Callable[[dict[str, ClientOwner]], None],
+        on_owners: Callable[[dict[str, ClientOwner], set[str]], None],
         is_customer: Callable[[str], bool],
     ) -> None:
         self._on_owners, self._is_customer = on_owners, is_customer
@@ -203,7 +204,8 @@ class KeyDirectory:
         disabled = {state.name for state in states if state.is_disabled and state.owner == self._config().user}
         funded, tags = await self._affected_funds(sessions), {it.name: it.client_tag for it in sessions}
         self.sessions, unclaimed = self._key_changes.assign(sessions, stopped, funded)
-        self._on_owners({key.name: self._owner_of(key) for key in self.keys})
+        proven = {it.name for it in self.sessions.values() if tags.get(it.name, b"").endswith(it.tag[DIGEST_BYTES:])}
+        self._on_owners({key.name: self._owner_of(key) for key in self.keys}, proven)
         for name, (tenant, tag, _) in self.sessions.items():
             if funded.get(tenant) and tags.get(tenant, tag)[DIGEST_BYTES:] != tag[DIGEST_BYTES:]:
                 log.warning(
@@ -239,7 +241,7 @@ class KeyDirectory:
         if key.user:
             return ClientOwner(key.user)
         salt, reuses = (key.tag_key, key.reuses) if isinstance(key, ClusterKey) else ("", 0)
-        return ClientOwner("", self.sessions[default_name(key)].name, key.hash, salt, reuses)
+        return ClientOwner("", self.sessions[default_name(key)].name, Secret(key.hash, salt, reuses))
 
     async def _affected_funds(self, sessions: list[NamedSession]) -> dict[str, str]:
         """Return the `tenant_funds` of the changed keys, including those of a reload that comes meanwhile."""

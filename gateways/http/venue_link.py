@@ -14,7 +14,6 @@ import time
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
-from pathlib import Path
 from typing import TypeVar
 
 from starlette.requests import HTTPConnection
@@ -87,12 +86,12 @@ class VenueLink:
         self.recorder_pool = RecorderConnectionPool()
         self._logons: dict[Owner, asyncio.Future[TradingSession | None]] = {}
         self.customer_keys = CustomerKeys(lambda: self._config, self.recorder_pool)
-        self._lister = ClientLister("key:", lambda: self._config)
+        self.lister = ClientLister("key:", lambda: self._config)
         self.directory = KeyDirectory(
             lambda: self._config,
             lambda owner: owner in self._logons,
             self._record_tag,
-            self._lister.update,
+            self.lister.update,
             self.customer_keys.may_trade,
         )
         self._reloading: asyncio.Task[None] | None = None
@@ -122,14 +121,13 @@ class VenueLink:
         self._timeout_timer = self._loop.call_later(TIMEOUT_CHECK_S, self._check_timeouts)
         self.instruments = InstrumentDirectory(lambda: self._config, self.codec, self.recorder_pool)
 
-    async def load(self, keys: tuple[ApiKey, ...], file: Path | None = None) -> None:
+    async def load(self, keys: tuple[ApiKey, ...]) -> None:
         """Query a recorder for the instruments and for the session of each key without a user, and warn of live orders
-        that no key owns. `file` is for `ClientLister.identify`. Raises SeriatimError; the call can then be retried.
+        that no key owns. Raises SeriatimError; the call can then be retried.
         """
         await self.instruments.load()
         if error := await self.customer_keys.start_refresh():
             raise error
-        self._lister.identify(file)
         await self.directory.load(keys, self.recorder_pool)
         await self.wait_until_listed(self._config.timeout_s)
 
@@ -139,7 +137,7 @@ class VenueLink:
             async with asyncio.timeout(timeout_s):
                 if self._reloading is not None:
                     await asyncio.wait([self._reloading])
-                await asyncio.shield(asyncio.wrap_future(self._lister.listed))
+                await asyncio.shield(asyncio.wrap_future(self.lister.listed))
 
     def reload(self, keys: tuple[ApiKey, ...], venue: ClientConfig) -> None:
         """Adopt new API keys, and the key and CA of `venue`. Changed keys that have no user are logged off, and their
@@ -215,9 +213,7 @@ class VenueLink:
             trader.cancel_on_disconnect.stop()
         self._timeout_timer.cancel()
         self._is_stopping = True
-        await asyncio.gather(
-            self.instruments.close(), self.customer_keys.close(), asyncio.to_thread(self._lister.close)
-        )
+        await asyncio.gather(self.instruments.close(), self.customer_keys.close(), asyncio.to_thread(self.lister.close))
         if self._reconnecting is not None:
             await self._reconnecting  # a thread is using the link and cannot be cancelled
         async with self._link_lock:
@@ -372,9 +368,9 @@ class VenueLink:
         if owner.user:
             return owner.session
         name = owner.session.removeprefix(PREFIX)
-        if owner.session not in self.directory.sessions or self._lister.is_pending(name):
+        if owner.session not in self.directory.sessions or self.lister.is_pending(name):
             await self.wait_until_listed(self._config.timeout_s)
-        if (key_session := self.directory.sessions.get(owner.session)) is None or self._lister.is_pending(name):
+        if (key_session := self.directory.sessions.get(owner.session)) is None or self.lister.is_pending(name):
             raise venue_unreachable()
         return key_session.name
 
@@ -417,14 +413,16 @@ class VenueLink:
             raise HttpError(403, FORBIDDEN[error.reason], f"the venue refuses this key: {error}") from error
 
     async def _log_on(self, owner: Owner, credential: bytes, *, yields: bool) -> TradingSession | None:
+        connection = self._checked_connection
         await self.session_name(owner)
         await self._pause_if_refused(owner)
         try:
             await self._check_predecessor(owner)
             session = await self._run_when_reachable(lambda: self._open(owner, credential, yields))
             try:
+                await self._check_still_enabled(owner, connection)
                 trader = await self._load_history(session)
-            except SeriatimError:
+            except (SeriatimError, HttpError):
                 self._by_session.pop(session, None)
                 await self._run_blocking(session.close)
                 raise
@@ -442,6 +440,13 @@ class VenueLink:
         trader.credentials |= {credential}
         trader.finish_replay()
         return trader
+
+    async def _check_still_enabled(self, owner: Owner, connection: int) -> None:
+        """A logon that has waited for a later connection may have reached a restored log before its key's listing."""
+        if not owner.user and self._link.connections != connection:
+            if self._link.connections != self._checked_connection:
+                self.lister.compare()
+            await self._probe_logon(owner, await self.session_name(owner))
 
     def _open(self, owner: Owner, credential: bytes, yields: bool) -> LinkSession:
         if owner.user:
@@ -613,7 +618,7 @@ class VenueLink:
         log.info("venue connection restored")
         self._checked_connection = self._link.connections
         self._drop_lost_history(failed)
-        self._lister.compare()
+        self.lister.compare()
         with contextlib.suppress(Disconnected):  # `_poll` notices that too
             for session in list(self._by_session):
                 self._receive(session)

@@ -41,7 +41,8 @@ class OwnersSource(Response):
         request, native = self._request, self._replica.release()
         name = native_name(request.owner or "")
         if request.subject is OwnersSubject.CREDENTIALS:
-            return CREDENTIALS_HEAD.pack(self._replica.state.logic_version) + native.write_credentials()
+            state = self._replica.state
+            return CREDENTIALS_HEAD.pack(state.generation, state.logic_version) + native.write_credentials()
         if request.subject is OwnersSubject.FUNDS:
             *head, body = native.write_owner(name)
             return FUNDS_HEAD.pack(*head) + body

@@ -22,6 +22,7 @@ from typing import Any
 from seriatim._common.log import Log
 from seriatim._core.engine import LOGIC_VERSION
 from seriatim._core.node import Node as NativeNode
+from seriatim.auth._holders import Holders
 from seriatim.auth._tls import read_server_certificate, reload_server_certificate
 from seriatim.cluster.settings.inherited import check_not_revived, sealed_settings, take_over, without_revoked
 from seriatim.config import NodeConfig, check_settings
@@ -211,7 +212,7 @@ class Node(NodeLifecycle):
             check_reassignment(self.config, config, config.logic_version)
             check_not_revived(self.config, config, self._inherited)
             reload_server_certificate(self._certificate, config.tls_certificate, config.tls_key)
-            users = native_users(without_revoked(config, self._inherited))
+            users = native_users(without_revoked(config, self._inherited), self._holders)
             self._native.replace_users(self._resources.native_config | users, APPLY_TIMEOUT_MS)
             self.config = config
 
@@ -223,6 +224,8 @@ class Node(NodeLifecycle):
         start_embedded_driver(self._stack, self.config)
         config = without_revoked(self.config, self._inherited)
         self._resources = NodeResources(self._stack, config, self._writer.meta.cluster_id, self._certificate)
+        self._holders = Holders(config.journal.resolve())
+        self._resources.native_config |= native_users(config, self._holders)
         set_moved = partial(self._set_intake_stopped, JournalMoved)
         self._watchdog = self._resources.watchdog(self._writer, set_moved, retention)
         term = max(self._writer.position.term, 1)  # a cluster's backup has later terms

@@ -24,7 +24,7 @@ from seriatim.aeron import (
     DriverActiveError,
     DriverTimeoutError,
 )
-from seriatim.auth._credentials import secret_digest
+from seriatim.auth._holders import Holders, Secret
 from seriatim.auth.users import accepted_keys
 from seriatim.config import DURABILITIES, NodeConfig
 from seriatim.metrics.counters import NODE, NODE_PARTS
@@ -129,14 +129,16 @@ class NodeResources:
         }
 
 
-def native_users(config: NodeConfig, salt: str | None = "") -> dict[str, Any]:
-    """The part of the native configuration that a reload replaces. Without a `salt`, the log gets no digests."""
+def native_users(config: NodeConfig, holders: Holders | None = None, salt: str = "") -> dict[str, Any]:
+    """The part of the native configuration that a reload replaces. Without `holders`, the log gets no digests."""
+    if holders:
+        holders.update({user.name: Secret(bytes(user.key).hex(), salt) for user in config.users})
+        holders.save()
     keys = accepted_keys(config.users, config.key, config.retiring_key)
     return {
         "users": [(native_name(name), bytes(key), int(roles)) for name, key, roles in keys],
         "listed": {
-            native_name(user.name): bytes(16) if salt is None else secret_digest(salt, user.name, bytes(user.key))
-            for user in config.users
+            native_name(user.name): holders.digest(user.name) if holders else bytes(16) for user in config.users
         },
         "assigned": [
             (native_name(user.name), kind, first, last)

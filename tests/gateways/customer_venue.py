@@ -5,7 +5,7 @@ import shutil
 import subprocess
 import tempfile
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from decimal import Decimal
 from itertools import count
 from pathlib import Path
@@ -15,8 +15,10 @@ from seriatim import Client, administer
 from seriatim._common.ports import free_ports
 from seriatim.cluster.clients import venue_config
 from seriatim.engine import Asset, CustomerAction, Deposit, FundedInstrument, Instrument, IssueKey, SetCustomerStatus
+from seriatim.errors import Disconnected, LogonRefused
 from seriatim.gateways.http.keys import hash_of
-from tests.command_line import SERIATIM, run_main
+from tests.command_line import SERIATIM, output_of, run_main
+from tests.gateways.deployment import LongTimeoutClient
 from tests.gateways.http_venue import HttpClient, Response
 from tests.waiting import TIMEOUT_S
 
@@ -27,15 +29,17 @@ BID = {"instrument": "BTC/USD", "side": "buy", "quantity": 1, "price": 10}
 class CustomerVenue:
     """With `has_keys`, it has a users file and an operator's key."""
 
-    def __init__(self, folder: Path, aeron_dir: str, nodes: int, has_keys: bool) -> None:
+    def __init__(self, folder: Path, aeron_dir: str, nodes: int, has_keys: bool, venue_file: str) -> None:
         self.folder, self.aeron_dir, self.ports, self._numbers = folder, aeron_dir, free_ports(4), count(1)
         names = "--http", "--fix", "--http-market-data", "--fix-market-data"
         self._options = [f"{name}=127.0.0.1:{port}" for name, port in zip(names, self.ports, strict=True)]
-        self._options += [f"--nodes={nodes}", *[f"--users={folder / 'users.toml'}"] * has_keys]
+        self._options += [f"--nodes={nodes}", *[f"--users={folder / 'users.toml'}"] * (has_keys and not venue_file)]
         self._cluster = folder / "cluster.toml" if nodes > 1 else None
         self._key_file = folder / "operator.key" if has_keys else None
         folder.mkdir()
-        if has_keys:
+        if venue_file:
+            (folder / "venue.toml").write_text(venue_file)
+        elif has_keys:
             (folder / "users.toml").write_text("# Users\n")
 
     def start(self) -> None:
@@ -47,6 +51,14 @@ class CustomerVenue:
     def stop(self) -> None:
         with self.process:
             self.process.terminate()
+
+    def back_up(self) -> None:
+        output_of("journal", "backup", self.folder / "journal", self.folder.parent / "backup")
+
+    def restore(self) -> None:
+        self.stop()
+        output_of("journal", "restore", self.folder.parent / "backup", self.folder / "journal")
+        self.start()
 
     def config_of(self, user: str, key_file: Path | None):
         return venue_config(self._cluster, aeron_dir=self.aeron_dir, user=user, key_file=key_file, timeout_s=TIMEOUT_S)
@@ -75,10 +87,24 @@ class CustomerVenue:
         return HttpClient(self.ports[0]).request("POST" if body else "GET", path, body, who="", headers=headers)
 
 
+def logs_on(venue: CustomerVenue, kind: str, name: str, file: Path) -> bool:
+    with suppress(LogonRefused, Disconnected):
+        if kind == "user":
+            with Client(venue.config_of(name, file)):
+                return True
+        password = file.read_text().strip()
+        with LongTimeoutClient("127.0.0.1", venue.ports[1], sender=name, target="SERIATIM", password=password) as firm:
+            firm.log_out()
+            return True
+    return False
+
+
 @contextmanager
-def customer_venue(parent: Path, nodes: int = 1, *, has_keys: bool = True) -> Iterator[CustomerVenue]:
+def customer_venue(
+    parent: Path, nodes: int = 1, *, has_keys: bool = True, venue_file: str = ""
+) -> Iterator[CustomerVenue]:
     memory = tempfile.mkdtemp(prefix="seriatim-customers-", dir="/dev/shm")
-    venue = CustomerVenue(parent / "venue", f"{memory}/driver", nodes, has_keys)
+    venue = CustomerVenue(parent / "venue", f"{memory}/driver", nodes, has_keys, venue_file)
     try:
         venue.start()
         venue.operate(Asset("BTC", 0), Asset("USD", 0), MARKET)

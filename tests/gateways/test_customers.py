@@ -1,17 +1,13 @@
 """Customers and reused names on real processes, from Python, the command line, HTTP and FIX."""
 
 import json
-import os
-import signal
-from contextlib import suppress
 from pathlib import Path
 
 import pytest
-from websockets.exceptions import ConnectionClosed, InvalidStatus
+from websockets.exceptions import ConnectionClosed
 from websockets.sync.client import connect
 
 from seriatim import Client, administer, administer_many
-from seriatim.client._owners import query_owner
 from seriatim.engine import (
     CustomerAction,
     CustomerStatus,
@@ -21,14 +17,10 @@ from seriatim.engine import (
     SetCustomerStatus,
     Transfer,
 )
-from seriatim.engine.state.credentials import BindingStatus
-from seriatim.errors import CommandRejected, ConfigError, Disconnected, FollowRefused, LogonRefused
+from seriatim.errors import CommandRejected, ConfigError, FollowRefused
 from seriatim.gateways.http.keys import hash_of
-from tests.command_line import output_of, run_main
-from tests.gateways.customer_crowd import processes
-from tests.gateways.customer_venue import BID, CustomerVenue, customer_venue
-from tests.gateways.deployment import LongTimeoutClient
-from tests.waiting import TIMEOUT_S, wait_for
+from tests.gateways.customer_venue import BID, CustomerVenue, customer_venue, logs_on
+from tests.waiting import TIMEOUT_S
 
 pytestmark = [pytest.mark.system, pytest.mark.timeout(400)]
 
@@ -47,18 +39,6 @@ def close_code(connection) -> int:
     with pytest.raises(ConnectionClosed) as closed:
         [connection.recv(TIMEOUT_S) for _ in range(1_000)]
     return closed.value.rcvd.code
-
-
-def logs_on(venue: CustomerVenue, kind: str, name: str, file: Path) -> bool:
-    with suppress(LogonRefused, Disconnected):
-        if kind == "user":
-            with Client(venue.config_of(name, file)):
-                return True
-        password = file.read_text().strip()
-        with LongTimeoutClient("127.0.0.1", venue.ports[1], sender=name, target="SERIATIM", password=password) as firm:
-            firm.log_out()
-            return True
-    return False
 
 
 def test_a_key_works_from_its_ack_until_the_ack_of_its_revocation(venue: CustomerVenue):
@@ -119,6 +99,13 @@ def test_the_command_line_takes_a_file_of_customers_and_keys(venue: CustomerVenu
     assert venue.request(key, "/orders", [BID, BID]).body["error"] == "too_many_orders"
 
 
+def test_a_customer_is_reached_by_the_name_of_its_fix_client(venue: CustomerVenue, tmp_path: Path):
+    venue.operate(*venue.sign_up("eve"))
+    assert "the USD of user eve" in venue.admin("fix-client", "add", "EVE", tmp_path / "password", "--user=eve").stderr
+    assert venue.admin("customer", "freeze", "fix:EVE").returncode == 0
+    assert "eve is frozen" in venue.admin("customer", "show", "fix:EVE").stdout
+
+
 def test_a_trader_neither_manages_nor_reads_customers(venue: CustomerVenue, tmp_path: Path):
     file = tmp_path / "key"
     assert venue.admin("user", "add", "desk", file).returncode == 0
@@ -141,75 +128,9 @@ def test_a_new_secret_under_a_removed_name_is_locked_until_it_is_enabled(venue: 
     added = venue.admin(kind, "add", name, new)
     assert (added.returncode, f"user enable {owner}" in " ".join(added.stderr.split())) == (1, True)
     assert not logs_on(venue, kind, name, new)
+    for words in (), (owner,):
+        assert json.loads(venue.admin("funds", "show", *words, "--json").stdout)["locked"] == [{"owner": owner}]
     with pytest.raises(CommandRejected):
         venue.operate(venue.deposit(owner))
     assert venue.admin("user", "enable", owner).returncode == 0
     assert logs_on(venue, kind, name, new)
-
-
-def test_a_removal_that_no_gateway_has_seen_is_no_rotation(tmp_path: Path):
-    with customer_venue(tmp_path, 3) as venue:
-        access = f"--cluster={venue.folder / 'cluster.toml'}", f"--key-file={venue.folder / 'operator.key'}"
-        output_of("admin", "fix-client", "add", "ACME", tmp_path / "old", *access)
-        venue.operate(venue.deposit("fix:ACME"))
-        commands = {each: (each / "cmdline").read_text().replace("\0", " ") for each in processes(venue.process.pid)}
-        (gateway,) = (int(each.name) for each, line in commands.items() if "gateway fix" in line)
-        os.kill(gateway, signal.SIGSTOP)
-        try:
-            for words in ("add", "OTHER", tmp_path / "other"), ("remove", "ACME"), ("add", "ACME", tmp_path / "new"):
-                run_main("admin", "fix-client", *words, *access)  # the first one ends the gateway's poll
-        finally:
-            with suppress(ProcessLookupError):
-                os.kill(gateway, signal.SIGCONT)
-        wait_for(lambda: query_owner(venue.config, "fix:ACME").binding is BindingStatus.LOCKED)
-
-
-@pytest.mark.parametrize("event", ["move", "restore"])
-def test_a_fix_client_stays_protected_when_the_folder_or_the_operators_key_changes(tmp_path: Path, event: str):
-    with customer_venue(tmp_path) as venue:
-        assert venue.admin("fix-client", "add", "KEPT", tmp_path / "kept").returncode == 0
-        without = (venue.folder / "fix.toml").read_text()
-        assert venue.admin("fix-client", "add", "ACME", tmp_path / "old").returncode == 0
-        venue.operate(venue.deposit("fix:ACME"))
-        if event == "move":
-            venue.stop()
-            moved = venue.folder.rename(tmp_path / "moved")
-            venue.folder.symlink_to(moved)  # for the users file and the key
-            venue.folder = moved
-            venue.start()
-            venue.stop()
-            (moved / "fix.toml").write_text(without)
-            venue.start()
-            venue.admin("fix-client", "add", "ACME", tmp_path / "new")
-        else:
-            output_of("journal", "backup", venue.folder / "journal", tmp_path / "backup")
-            assert venue.admin("fix-client", "rotate", "ACME", tmp_path / "new").returncode == 0
-            assert venue.admin("operator-key", "rotate", tmp_path / "operator").returncode == 0
-            venue.stop()
-            output_of("journal", "restore", tmp_path / "backup", venue.folder / "journal")
-            venue.start()
-        assert query_owner(venue.config, "fix:ACME").binding is BindingStatus.LOCKED
-
-
-def test_a_restore_gives_nobody_the_funds_of_an_earlier_key_of_that_name(tmp_path: Path):
-    with customer_venue(tmp_path, has_keys=False) as venue:
-        assert venue.admin("api-key", "add", "jones", tmp_path / "old").returncode == 0
-        venue.operate(venue.deposit("key:jones"), *venue.sign_up("kept"))
-
-        def has_prices() -> bool:
-            with suppress(InvalidStatus), socket(venue.ports[2], "/", "kept"):
-                return True
-            return False
-
-        wait_for(has_prices)
-        assert venue.request("kept", "/orders", BID).status == 201
-        output_of("journal", "backup", venue.folder / "journal", tmp_path / "backup")
-        assert venue.admin("api-key", "remove", "jones").returncode == 0
-        assert venue.admin("api-key", "add", "jones", tmp_path / "new").returncode == 0
-        venue.operate(venue.deposit("key:jones", 7), *venue.sign_up("lost"))
-        stranger = (tmp_path / "new").read_text().strip()
-        assert [each["total"] for each in venue.request(stranger).body] == ["7"]
-        venue.stop()
-        output_of("journal", "restore", tmp_path / "backup", venue.folder / "journal")
-        venue.start()
-        assert [venue.request(key).status for key in (stranger, "kept", "lost")] == [403, 200, 401]

@@ -1,6 +1,5 @@
 """A recorder's statements equal the table `postings`, whatever has happened to its log."""
 
-import os
 import shutil
 import subprocess
 import tarfile
@@ -29,6 +28,7 @@ from seriatim.tools.journal.snapshot import write_snapshot
 from tests.dataset import written_venue
 from tests.dataset.test_tables import rows_of
 from tests.files import flip_all
+from tests.previous_release import PREVIOUS
 from tests.recorder.recorder_help import recording, remove_segments, short_segments
 from tests.sinks.funded_venue import LABEL, OWNERS, FundedVenue
 from tests.waiting import TIMEOUT_S
@@ -36,7 +36,6 @@ from tests.waiting import TIMEOUT_S
 Query = Callable[..., StatementPage]
 GOLDEN = Path(__file__).parents[1] / "golden" / "statements.txz"
 """The journal and the log of a `FundedVenue`, in several segments."""
-PREVIOUS_PYTHON = os.environ.get("SERIATIM_PREVIOUS_PYTHON", "")
 COLUMNS = "seq", "time", "trade_id", "instrument", "source", "kind", "account", "asset", "amount", "balance"
 
 
@@ -105,11 +104,11 @@ def record_without_index(venue: FundedVenue) -> None:
 
 
 def record_with_previous_release(venue: FundedVenue) -> None:
-    if not PREVIOUS_PYTHON:
+    if not PREVIOUS:
         pytest.skip("SERIATIM_PREVIOUS_PYTHON is not set")
     log = venue.folder.with_name("log")
     arguments = "recorder", venue.folder, log, "--once", "--segment-mib", "1", "--aeron-dir", log / "no-driver"
-    subprocess.run([PREVIOUS_PYTHON, "-P", "-m", "seriatim", *arguments], check=True)
+    subprocess.run([PREVIOUS, "-P", "-m", "seriatim", *arguments], check=True)
 
 
 @pytest.mark.parametrize(

@@ -44,7 +44,7 @@ def test_the_node_and_journal_tools_import_no_heavy_modules(tmp_path: Path):
     assert "seriatim.tools.journal.inspect" in info_modules
     assert not info_modules & (HEAVY - {"pygments", "rich"})  # it prints a table
 
-    fix_client_modules = loaded_by("seriatim", "fix", "send", "--help")
+    fix_client_modules = loaded_by("seriatim", "fix", "--help")
     assert not fix_client_modules & HEAVY
 
     gateway_modules = loaded_by("seriatim", "gateway", "fix", "--help")

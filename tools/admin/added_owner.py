@@ -5,10 +5,13 @@ import time
 from contextlib import closing, suppress
 from pathlib import Path
 
+import click
+
 from seriatim._reload.apply import venue_processes
 from seriatim._transport.recorder_connection import RecorderConnectionPool
-from seriatim.client._owners import query_owner
+from seriatim.client._owners import OwnerFunds, query_owner
 from seriatim.config import IPC, ClientConfig
+from seriatim.engine.funds import TENANT_PREFIX
 from seriatim.engine.state.credentials import BindingStatus
 from seriatim.errors import ConfigError, SeriatimError
 from seriatim.tools.options.cluster_access import local_cluster
@@ -26,21 +29,25 @@ def check_not_locked(name: str, *, cluster: str | None, key_file: Path | None, a
             return
         key_file = Path(file) if (file := processes["node"].files.get("key")) else None
     settings = {"aeron_dir": aeron_dir, "ingress": IPC, "user": "", "tls_ca_file": None, "timeout_s": TIMEOUT_S}
-    status = None
+    found = None
     with suppress(SeriatimError), connection_config(cluster=cluster, key_file=key_file, **settings) as config:
-        status = _status_once_listed(config, name)
-    if status is BindingStatus.LOCKED:
+        found = _once_listed(config, name)
+    if found and found.binding is BindingStatus.LOCKED:
         raise ConfigError(
             f"{name} was added, but is locked: that name has another secret's funds or orders. If it is the same "
             f"person, run `seriatim admin user enable {shlex.quote(name)}`; otherwise remove it, and use another name"
         )
+    if found and found.owner != name and not found.owner.startswith(TENANT_PREFIX):
+        held = sorted({each.asset for each in found.funds.balances if each.owner == found.owner and each.total})
+        if held:
+            click.echo(f"{name} now has access to the {', '.join(held)} of user {found.owner}.", err=True)
 
 
-def _status_once_listed(config: ClientConfig, name: str) -> BindingStatus | None:
+def _once_listed(config: ClientConfig, name: str) -> OwnerFunds:
     deadline = time.monotonic() + TIMEOUT_S
     with closing(RecorderConnectionPool()) as pool:
         while True:
             found = query_owner(config, name, pool=pool)
             if (found.is_known and found.binding is not BindingStatus.REMOVED) or time.monotonic() >= deadline:
-                return found.binding
+                return found
             time.sleep(PAUSE_S)

@@ -3,6 +3,7 @@
 import json
 from collections import Counter
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import asdict
 from functools import partial
 from pathlib import Path
@@ -12,11 +13,12 @@ import click
 
 from seriatim.client._admin import call_many, rejection_of
 from seriatim.client._operator_session import operator_client
-from seriatim.client._owners import CUSTOMERS_LOGIC_VERSION, query_customers
+from seriatim.client._owners import CUSTOMERS_LOGIC_VERSION, query_customers, query_owner
 from seriatim.config import ClientConfig
 from seriatim.engine import CustomerAction, EventKind, IssueKey, RevokeKey, SetCustomerStatus
+from seriatim.engine.state.credentials import BindingStatus
 from seriatim.engine.state.limits import KEY_RATE_MAX
-from seriatim.errors import CommandRejected, ConfigError, NoAnswer, OutcomeUnknown
+from seriatim.errors import CommandRejected, ConfigError, FollowRefused, NoAnswer, OutcomeUnknown
 from seriatim.gateways.http.keys import hash_of
 from seriatim.tools.admin.credentials import NEW_SECRET, secret_in
 from seriatim.tools.admin.customer_file import customer_name, key_hash, read_customers
@@ -131,9 +133,14 @@ def show_command(name: str | None) -> Action:
 
 
 def _show(name: str, config: ClientConfig, as_json: bool) -> None:
-    customers = query_customers(config, name, asks_node=True).customers
+    found = None
+    with suppress(FollowRefused):  # a gateway's user may read customers, but not funds
+        found = query_owner(config, name, asks_node=True) if name else None
+    customers = query_customers(config, (found and found.owner) or name, asks_node=True).customers
     if name and not customers:
         raise ConfigError(f"no customer has the name {name}; check it")
+    if found and found.binding is BindingStatus.LOCKED:
+        click.echo(f"seriatim: {name} is locked, because a user is listed under that name; remove that user", err=True)
     if as_json:
         rows = [{"name": it.name, "status": it.status, "keys": [*map(asdict, it.keys)]} for it in customers]
         print(json.dumps(plain({"customers": rows})))

@@ -22,7 +22,9 @@ DAMAGE = {
 
 
 def customer_name(text: str) -> str:
-    """Return a customer's name, which may be spelled `user:NAME`. Raises ValueError."""
+    """Return a customer's name, in any spelling. Raises ValueError."""
+    if text.startswith(("key:", "fix:")):
+        return text
     name = text.removeprefix("user:")
     if not is_customer_name(name) or len(name) > USER_NAME_BYTES:
         raise ValueError(f"is not a customer's name of 1 to {USER_NAME_BYTES} ASCII characters without spaces")

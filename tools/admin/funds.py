@@ -8,6 +8,7 @@ import click
 
 from seriatim.config import ClientConfig
 from seriatim.engine import Asset, Deposit, SettleWithdrawal, Transfer, Withdraw
+from seriatim.engine.state.credentials import BindingStatus
 from seriatim.engine.state.limits import ASSET_DECIMALS_MAX
 from seriatim.tools.admin.accounts import ACCOUNT
 from seriatim.tools.admin.execution import Action, plain, sends_command
@@ -138,7 +139,7 @@ def transfer_command(*, number: int | None, unchecked: bool, **fields: Any) -> A
 @click.argument("owner", required=False)
 @sends_command
 def show_command(owner: str | None) -> Action:
-    """Show the assets, fee rates, balances, deficits, pending withdrawals and sources, or those of one OWNER.
+    """Show the assets, fee rates, balances, deficits, pending withdrawals, sources and locks, or those of one OWNER.
 
     After a restore, each source has the number from which its earlier transfers are lost.
 
@@ -152,6 +153,12 @@ def show_command(owner: str | None) -> Action:
         owners = WalletOwners(config)
         funds = owners.funds if owner is None else owners.funds_with_supplies(owner)
         report = funds_report(funds, owners.name_of, None if owner is None else owners.resolve(owner))
+        if owner is None:
+            locked = owners.locked()
+        else:
+            locked = [owner] if owners.binding_of(owner) is BindingStatus.LOCKED else []
+        if locked:
+            report["locked"] = [{"owner": name} for name in locked]
         if as_json:
             print(json.dumps(plain(report)))
             return

@@ -25,6 +25,7 @@ FIRST_HEADERS = {
     "deficits": "deficit of",
     "withdrawals": "pending withdrawal of",
     "sources": "source",
+    "locked": "locked until `admin user enable`",
 }
 
 

@@ -16,6 +16,7 @@ from seriatim.engine import Deposit, EventKind, Funds, SettleWithdrawal, Transfe
 from seriatim.engine.amounts import decimals_of
 from seriatim.engine.funds import TENANT_PREFIX
 from seriatim.engine.funds_commands import TransferCommand
+from seriatim.engine.state.credentials import BindingStatus
 from seriatim.errors import CommandRejected, ConfigError, NoAnswer, SeriatimError
 from seriatim.schemas import RejectReason
 from seriatim.tools.admin.execution import plain, rejection_json
@@ -48,6 +49,9 @@ def send_transfer(command: TransferCommand, unchecked: bool, config: ClientConfi
         owner: typed[field] if owner.startswith(TENANT_PREFIX) else exact_name(owner)
         for field, owner in resolved.items()
     }
+    payee = "owner" if isinstance(command, Deposit) else "to_owner"
+    is_gateways = not unchecked and typed.get(payee, "").startswith(("tenant:FIX ", "tenant:http "))
+    is_unclaimed = is_gateways and owners.binding_of(resolved[payee]) is BindingStatus.RESTORED
     sender = _Sender(replace(command, **resolved), as_json)
     if is_automatic := command.number == NEXT:
         funds = owners.funds_of(typed["owner"]) if typed else owners.funds
@@ -55,6 +59,8 @@ def send_transfer(command: TransferCommand, unchecked: bool, config: ClientConfi
         sender.command = replace(sender.command, number=_next_number(command.source, funds))
     with operator_client(config) as client:
         sender.run(client, names.__getitem__, is_automatic=is_automatic)
+    if is_unclaimed:
+        click.echo(f"seriatim: no gateway lists {typed[payee]}, so nobody may be able to use these funds", err=True)
 
 
 class _Sender:

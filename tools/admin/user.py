@@ -1,14 +1,22 @@
 """`seriatim admin user`: disabling and killing a user in all of its sessions."""
 
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+
 import click
 
+from seriatim.config import ClientConfig
 from seriatim.engine import FieldOutOfRangeError, SetUserStatus, UserAction
 from seriatim.engine.values import owner_name
-from seriatim.tools.admin.execution import sends_command
+from seriatim.errors import SeriatimError
+from seriatim.tools.admin.execution import Action, execute, sends_command
 from seriatim.tools.admin.param_types import ID_MAX
+from seriatim.tools.admin.wallet_owners import WalletOwners
 from seriatim.tools.options.param_types import Integer
 from seriatim.tools.options.shared import option
 
+LOOKUP_TIMEOUT_S = 2.0
 HELP = {
     UserAction.DISABLE: (
         "Log a user off and refuse new logons.",
@@ -54,9 +62,11 @@ def status_command(action: UserAction) -> click.Command:
         help="Apply to the owner of this session instead of NAME.",
     )
     @sends_command
-    def run(target: str, of_session: int | None) -> SetUserStatus:
+    def run(target: str, of_session: int | None) -> SetUserStatus | Action:
         if bool(target) == (of_session is not None):
             raise click.UsageError("give either a user's NAME or --of-session.")
+        if target.startswith(("fix:", "tenant:")):
+            return partial(_send_to_tenant, SetUserStatus(action, target))
         try:
             owner_name("NAME", target)
         except FieldOutOfRangeError as error:
@@ -64,6 +74,15 @@ def status_command(action: UserAction) -> click.Command:
         return SetUserStatus(action, target, of_session or 0)
 
     return run
+
+
+def _send_to_tenant(status: SetUserStatus, config: ClientConfig, as_json: bool) -> None:
+    """The log has no alias for a removed client, or for that of a gateway which admits everybody."""
+    owners = WalletOwners(replace(config, timeout_s=min(config.timeout_s, LOOKUP_TIMEOUT_S)))
+    with suppress(SeriatimError):  # the engine then decides, because a kill must not depend on a recorder
+        if not owners.is_known(status.user):
+            status = replace(status, user=owners.resolve(status.user, unchecked=True))
+    execute(config, status, as_json)
 
 
 for user_action in HELP:

@@ -15,12 +15,13 @@ from seriatim._reload.gateway_clients import TIMEOUT_S, GatewayClient, gateway_c
 from seriatim._transport.control import local_processes
 from seriatim.auth.users import check_user_name
 from seriatim.client._funds import query_funds
-from seriatim.client._owners import OwnerFunds, query_owner
+from seriatim.client._owners import OwnerFunds, query_credentials, query_owner
 from seriatim.cluster.access import ClusterAccess, cluster_file_of, open_cluster
 from seriatim.cluster.peer_service.protocol import PeerError
 from seriatim.config import IPC, ClientConfig
 from seriatim.engine import FieldOutOfRangeError, Funds, tenant_owner
 from seriatim.engine.funds import EXTERNAL_OWNER, FEES_OWNER, TENANT_PREFIX
+from seriatim.engine.state.credentials import BindingStatus
 from seriatim.errors import ConfigError, FollowRefused, SeriatimError
 from seriatim.tools.options.shared import option
 
@@ -66,6 +67,24 @@ class WalletOwners:
         ):
             return replace(funds, balances=funds.balances + other.funds.balances)
         return funds
+
+    def is_known(self, name: str) -> bool:
+        """True if the log alone leads from this name to an owner."""
+        return bool((found := self._look_up(name)) and found.is_known)
+
+    def binding_of(self, name: str) -> BindingStatus | None:
+        """The status of an owner's credential, if the log has one."""
+        return found.binding if (found := self._look_up(name)) else None
+
+    def locked(self) -> list[str]:
+        """The names of all locked owners, if the user may read the credentials."""
+        with suppress(FollowRefused):
+            if logged := query_credentials(self._config)[1]:
+                uses = Counter(alias for alias, _ in logged.aliases)
+                names = {it: alias for alias, it in logged.aliases if " " in it and ":" in alias and uses[alias] == 1}
+                owners = (owner for owner in logged.bindings if logged.status(owner) is BindingStatus.LOCKED)
+                return sorted(names.get(owner) or self.name_of(owner) for owner in owners)
+        return []
 
     def _look_up(self, name: str) -> OwnerFunds | None:
         """Ask the log, at a cost that does not depend on the other owners. An older recorder cannot respond."""

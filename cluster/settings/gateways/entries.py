@@ -6,7 +6,6 @@ reuses/KIND/NAME                how often the name was added again after a remov
 """
 
 from collections.abc import Callable, Collection, Iterable, Mapping
-from pathlib import Path
 from typing import Any, NamedTuple, TypeVar
 
 from seriatim._common.deltas import DerivedTable
@@ -194,5 +193,5 @@ def _validated(change: Change) -> tuple[str, dict[str, Any]]:
         return client_fingerprint(change.name, change.secret.encode()), {"user": user}
     if change.action == "add" and not user:
         check_session_name(f"http {change.name}")
-    key = read_api_key(Path(), change.name, change.table | {"hash": change.secret})
+    key = read_api_key(change.name, change.table | {"hash": change.secret})
     return key.hash, {"user": user, "scopes": sorted(map(str, key.scopes))}

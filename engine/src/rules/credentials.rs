@@ -8,7 +8,7 @@ use crate::limits::CLIENTS_MAX;
 use crate::logic::CUSTOMERS;
 use crate::protocol::command::{ListClient, SecretDigest};
 use crate::protocol::event::{Event, RejectReason};
-use crate::venue::credentials::{Binding, BindingStatus};
+use crate::venue::credentials::{Binding, BindingStatus, is_successor};
 use crate::venue::funds::is_trading_owner;
 use crate::venue::users::{OPERATOR, UserName, is_tenant_name, is_user_name};
 use messages::list_client_codec;
@@ -26,7 +26,8 @@ impl Engine {
         self.credentials.bindings.get(owner) == Some(&Binding::to(secret))
     }
 
-    /// Lists or removes a gateway's client. The ack's id is 1 if its owner is locked.
+    /// Lists or removes a gateway's client. The ack's id is 1 if its owner is locked. A removal that has a secret applies
+    /// only to that secret, so it is safe to repeat, and does not undo another gateway's rotation.
     pub(super) fn list_client(&mut self, session: u32, client: &ListClient, events: &mut Vec<Event>) -> CommandResult {
         let ListClient { alias, owner, secret, gateway, listed } = *client;
         if !is_alias(&alias) || !is_trading_owner(&owner) || owner == OPERATOR {
@@ -42,7 +43,9 @@ impl Engine {
             if is_tenant {
                 self.bind(owner, secret);
             }
-        } else {
+        } else if secret == SecretDigest::default()
+            || credentials.bindings.get(&owner).is_some_and(|binding| binding.is_listed_with(&secret))
+        {
             credentials.remove_alias(alias, owner);
             if is_tenant && !credentials.has_alias(&owner) {
                 self.unbind(&owner);
@@ -64,14 +67,15 @@ impl Engine {
         let (before, is_customer) = (self.credentials.bindings.get(&owner), self.customer_status(&owner).is_some());
         let is_same_person = match before {
             Some(binding) => binding.continues_with(&secret),
-            None => !is_customer && !self.user_status(&owner).removed,
+            None => !(is_customer || is_successor(&secret) || self.user_status(&owner).removed),
         };
         // Even an empty wallet has a statement, and a bust can refill it. A user's key also reaches its tenants.
         let has_wallet = |name: &UserName| self.funds.wallets.in_order(Some(*name)).next().is_some();
         let is_in_use = |session| self.has_orders(session) || has_wallet(self.users.name(self.users.of(session)));
         let sessions = || self.users.find(&owner).into_iter().flat_map(|user| self.users.sessions_of(user));
         // The transfers that a restore has lost are sent again, and may open its first wallet.
-        let awaits_funds = self.has_funds() && self.credentials.status(&owner) == Some(BindingStatus::Restored);
+        let is_in_doubt = |binding: &Binding| matches!(binding.status, BindingStatus::Restored | BindingStatus::Locked);
+        let awaits_funds = self.has_funds() && before.map_or(is_successor(&secret), is_in_doubt);
         let is_safe =
             is_same_person || !(is_customer || awaits_funds || has_wallet(&owner) || sessions().any(is_in_use));
         let after = if is_safe {

@@ -89,7 +89,7 @@ impl Engine {
     /// Returns true if a session may create its own risk entry. Its user's entry count must be below the number of free
     /// entries.
     pub(super) fn may_create_entry(&self, session: u32) -> bool {
-        let entries_max = owner_limit(RISK_ENTRIES_OWN_MAX, self.logic_version);
+        let entries_max = owner_limit(2 * RISK_ENTRIES_OWN_MAX, self.logic_version) / 2;
         let (user, free) = (self.users.of(session), entries_max.saturating_sub(self.risk.entries.count()));
         free > 0
             && (user == OPERATOR_NUMBER

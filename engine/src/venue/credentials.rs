@@ -6,10 +6,17 @@ use crate::venue::users::{OPERATOR, UserName};
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-/// The parts of a [`SecretDigest`].
-const SALT_ID: Range<usize> = 0..2;
-const REUSES: Range<usize> = 2..4;
-const HASH: Range<usize> = 4..16;
+/// The first byte of a [`SecretDigest`] has this flag if the owner has had another holder. Its other bits count how
+/// often the venue's settings have added the name after a removal.
+const IS_SUCCESSOR: u8 = 0x80;
+/// The holder's id. It outlasts a rotation that the sender has seen, and a change of the hash's salt.
+const HOLDER: Range<usize> = 1..8;
+const HASH: Range<usize> = 8..16;
+
+/// Returns true if the sender knows of an earlier holder, of whom the log may have no record.
+pub(crate) fn is_successor(secret: &SecretDigest) -> bool {
+    secret[0] & IS_SUCCESSOR != 0
+}
 
 /// The status of an owner's credential. Snapshots store the numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,16 +49,18 @@ impl Binding {
         Self { status: BindingStatus::Listed, secret, listed: secret }
     }
 
-    /// Returns true if `secret` is this owner's, or a rotation of it. After a restore, a rotation looks like a removal
-    /// and a stranger's addition. Digests with different salts prove nothing, and must not lock out a whole venue.
+    pub fn is_listed_with(&self, secret: &SecretDigest) -> bool {
+        matches!(self.status, BindingStatus::Listed | BindingStatus::Locked) && self.listed[HASH] == secret[HASH]
+    }
+
+    /// Returns true if `secret` is this owner's, or a rotation of it.
     pub fn continues_with(&self, secret: &SecretDigest) -> bool {
-        let has_other_salt = self.secret[SALT_ID] != secret[SALT_ID];
-        let is_same = !has_other_salt && self.secret[HASH] == secret[HASH];
+        let is_same = self.secret[HASH] == secret[HASH];
         match self.status {
-            _ if *self == Self::UNCLAIMED => secret[REUSES] == [0; 2],
+            _ if *self == Self::UNCLAIMED => secret[0] == 0,
             // A higher count reveals a removal that no gateway has reported.
-            BindingStatus::Listed => is_same || has_other_salt || secret[REUSES] <= self.secret[REUSES],
-            BindingStatus::Restored => is_same || has_other_salt,
+            BindingStatus::Listed => is_same || secret[0] & !IS_SUCCESSOR <= self.secret[0] & !IS_SUCCESSOR,
+            BindingStatus::Restored => is_same || self.secret[HOLDER] == secret[HOLDER],
             BindingStatus::Removed => is_same,
             // A gateway with outdated settings may list the former secret, while another admits the new one.
             BindingStatus::Locked => false,

@@ -58,9 +58,9 @@ class ApiKey:
             raise ConfigError(f"[key.{self.name}]: hash must be the 64 hex digits that `seriatim gateway key` prints")
 
 
-def read_api_key(folder: Path, name: str, table: dict[str, Any]) -> ApiKey:
+def read_api_key(name: str, table: dict[str, Any]) -> ApiKey:
     """Parse the table [key.NAME]. Raises ConfigError."""
-    key = from_table(ApiKey, table, f"[key.{name}]", folder, name=name)
+    key = from_table(ApiKey, table, f"[key.{name}]", Path(), name=name)
     if not key.scopes:
         raise ConfigError(f"[key.{name}]: scopes is empty; list some of {', '.join(Scope)}")
     return key
@@ -73,7 +73,7 @@ def read_api_keys(document: Mapping[str, Any]) -> list[ApiKey]:
 
 @DerivedTable
 def _api_keys(name: str, typed: tuple[Any, ...]) -> ApiKey:
-    return read_api_key(Path(), name, typed[0])
+    return read_api_key(name, typed[0])
 
 
 def new_secret() -> str:

@@ -22,8 +22,8 @@ SCHEMA_VERSION_MIN = 8
 CUSTOMERS_LOGIC_VERSION = 9
 CUSTOMERS_HEAD = struct.Struct("<I?")
 """Precedes a `CUST` payload: the generation, and whether all customers follow."""
-CREDENTIALS_HEAD = struct.Struct("<I")
-"""Precedes a `CRED` payload: the logic version."""
+CREDENTIALS_HEAD = struct.Struct("<II")
+"""Precedes a `CRED` payload: the generation and the logic version."""
 FUNDS_HEAD = struct.Struct("<16s?B")
 """Precedes a `FUND` payload: the owner, whether the log knows it, and its `BindingStatus` or 0."""
 
@@ -55,10 +55,11 @@ def query_customers(
     return CustomerList((generation, revision), is_whole, customers)
 
 
-def query_credentials(config: ClientConfig, **options: Any) -> Credentials | None:
-    """Return the aliases and bindings; None if the log's logic version has none."""
-    (logic_version,), rest = _query(config, OwnersSubject.CREDENTIALS, CREDENTIALS_HEAD, **options)
-    return parse_credentials(SectionReader(rest, name="CRED")) if logic_version >= CUSTOMERS_LOGIC_VERSION else None
+def query_credentials(config: ClientConfig, **options: Any) -> tuple[int, Credentials | None]:
+    """Return the generation, and the aliases and bindings unless the log's logic version has none."""
+    (generation, logic_version), rest = _query(config, OwnersSubject.CREDENTIALS, CREDENTIALS_HEAD, **options)
+    has_credentials = logic_version >= CUSTOMERS_LOGIC_VERSION
+    return generation, parse_credentials(SectionReader(rest, name="CRED")) if has_credentials else None
 
 
 def query_owner(config: ClientConfig, name: str, **options: Any) -> OwnerFunds:

@@ -4,7 +4,6 @@ from dataclasses import replace
 
 import pytest
 
-from seriatim.auth._credentials import secret_digest
 from seriatim.engine import (
     Asset,
     BustTrade,
@@ -27,9 +26,10 @@ from seriatim.engine.customers import ListClient
 OPEN, FREEZE, UNFREEZE, CLOSE = (SetCustomerStatus(action, "cy") for action in CustomerAction)
 KEY = IssueKey("cy", "ab" * 32)
 SESSION, TENANT = 20, "t one"
-OLD, NEW, SALTED = b"salt" + bytes([1] * 12), b"salt" + bytes([2] * 12), b"else" + bytes([3] * 12)
-OLD_AGAIN, NEW_AGAIN = (b"sand" + each[4:] for each in (OLD, NEW))
-"""The same salt, with a higher count of reuses."""
+OLD, NEW = (bytes([0, *[byte] * 15]) for byte in (1, 2))
+OLD_AGAIN, NEW_AGAIN = (b"\x01" + each[1:] for each in (OLD, NEW))
+"""With a higher count of reuses."""
+ROTATED, SUCCESSOR = OLD[:8] + NEW[8:], b"\x80" + NEW[1:]
 CLIENT = ListClient("key:dan", TENANT, OLD, gateway=1)
 
 
@@ -163,6 +163,7 @@ def test_logic_8_credits_a_spelling_literally_and_those_funds_stay_within_reach(
     ("steps", "is_usable"),
     [
         ([NEW], True),
+        ([SUCCESSOR], True),
         ([NEW_AGAIN], False),
         ([OLD_AGAIN, NEW_AGAIN], True),
         (["remove", OLD, NEW_AGAIN], False),
@@ -170,7 +171,7 @@ def test_logic_8_credits_a_spelling_literally_and_those_funds_stay_within_reach(
         (["remove"], False),
         (["remove", OLD], True),
         (["remove", NEW], False),
-        (["remove", SALTED], False),
+        (["remove", ROTATED], False),
         (["remove", NEW, NEW, "remove", NEW], False),
         (["remove", NEW, OLD, NEW], False),
         (["remove", NEW, "remove", OLD], True),
@@ -180,7 +181,7 @@ def test_logic_8_credits_a_spelling_literally_and_those_funds_stay_within_reach(
         (["remove", "sweep", NEW], False),
         (["restore", NEW], False),
         (["restore", OLD, NEW], True),
-        (["restore", SALTED], True),
+        (["restore", ROTATED], True),
     ],
 )
 def test_only_the_same_secret_or_an_operator_regains_a_removed_owners_funds(market, owner, steps, is_usable):
@@ -220,17 +221,28 @@ def test_a_user_who_is_listed_under_a_customers_name_locks_it_until_that_user_is
 def test_after_a_restore_a_new_secret_cannot_receive_the_first_deposit_again(market):
     market.accept(CLIENT)
     market.engine.skip_ids(1_000)
+    market.accept(replace(CLIENT, listed=False))  # as a gateway does before it lists a successor
     assert [*results(market, replace(CLIENT, secret=NEW)), deposit(market, "key:dan")] == [1, "INVALID_OWNER"]
 
 
-@pytest.mark.parametrize("reuses", [0, 1])
-def test_a_wallet_of_logic_8_goes_to_the_first_secret_unless_its_name_is_reused(empty, reuses):
+@pytest.mark.parametrize("secret", [NEW, NEW_AGAIN, SUCCESSOR], ids=["first", "counted", "successor"])
+def test_a_wallet_of_logic_8_goes_to_the_first_secret_unless_its_name_is_reused(empty, secret):
     empty.engine.follow_logic(8)
     empty.accept(Asset("USD", 2))
     empty.deposit(TENANT, "USD", 50)
     empty.engine.follow_logic(9)
     empty.reload()
-    assert results(empty, replace(CLIENT, secret=secret_digest("", TENANT, b"any", reuses))) == [reuses]
+    assert results(empty, replace(CLIENT, secret=secret)) == [secret != NEW]
+
+
+def test_a_successor_is_locked_if_the_log_has_lost_its_predecessor(market):
+    listing = replace(CLIENT, secret=SUCCESSOR)
+    assert [*results(market, listing, listing), deposit(market, "key:dan")] == [1, 1, "INVALID_OWNER"]
+
+
+def test_the_removal_of_an_outdated_secret_does_not_undo_a_rotation(market):
+    market.accept(CLIENT, replace(CLIENT, secret=ROTATED), replace(CLIENT, listed=False))
+    assert deposit(market, "key:dan") == 0
 
 
 def test_a_reused_name_is_locked_for_the_funds_of_its_tenants(market):

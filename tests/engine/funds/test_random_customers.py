@@ -32,7 +32,8 @@ from tests.engine.random_steps import Listed, Opened, Restore, Step, Tenant
 
 USERS, TENANTS, ALIASES = ["ann", "ben", "cy", "di"], ["t one", "t two"], ["key:a", "fix:b", "key:rather a long name"]
 NAMES = [*USERS * 3, *TENANTS, *ALIASES, "user:ann", "user:key:a", "venue:fees", "venue:x", "tenant:x", "key:", ""]
-SECRETS = [salt + bytes([byte] * 12) for salt, byte in ((b"salt", 1), (b"salt", 2), (b"sand", 2), (b"else", 1))]
+DIGEST_PARTS = (0, 1, 1), (0, 1, 2), (0, 2, 2), (1, 2, 2), (128, 3, 3)
+SECRETS = [bytes([first, *[holder] * 7, *[hashed] * 8]) for first, holder, hashed in DIGEST_PARTS]
 REASONS = "UNKNOWN_CUSTOMER CUSTOMER_CLOSED CUSTOMER_FROZEN CUSTOMER_NOT_EMPTY NAME_IN_USE INVALID_KEY UNKNOWN_KEY"
 
 
@@ -48,7 +49,9 @@ def customer_steps(rng: random.Random, checker: DifferentialChecker) -> Iterator
                 SetCustomerStatus(pick([*CustomerAction, CustomerAction.UNFREEZE, 9]), name),
                 IssueKey(name, key, read_only=rng.random() < 0.1),
                 RevokeKey(name, pick([key, key, None])),
-                ListClient(pick([*ALIASES, name]), pick([*TENANTS, name]), pick(SECRETS), 1, rng.random() < 0.6),
+                ListClient(
+                    pick([*ALIASES, name]), pick([*TENANTS, name]), pick([*SECRETS, bytes(16)]), 1, rng.random() < 0.6
+                ),
                 SetUserStatus(pick([*UserAction, *[UserAction.ENABLE] * 3]), name),
                 SetFees(*pick([(0, 0), (None, None)]), owner=name),
             ]

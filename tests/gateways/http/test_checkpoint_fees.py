@@ -17,9 +17,9 @@ from seriatim.gateways.http.session_loader import NO_EPOCH
 from seriatim.journal import JournalReader
 from seriatim.recorder.ledger import LedgerReplica
 from tests.dataset.written_venue import WrittenVenue
+from tests.previous_release import PREVIOUS
 from tests.recorder.checkpoint_model import EXECUTIONS_KEPT
 from tests.recorder.recorder_help import caught_up
-from tests.recorder.test_statements import PREVIOUS_PYTHON
 
 OPERATOR, BOT = 1, 2
 GOLDEN = Path(__file__).parents[2] / "golden" / "checkpoint-with-fees"
@@ -105,7 +105,7 @@ def test_release_0_4_gets_checkpoints_in_its_own_format(tmp_path: Path, monkeypa
 
 
 @pytest.mark.system
-@pytest.mark.skipif(not PREVIOUS_PYTHON, reason="SERIATIM_PREVIOUS_PYTHON is not set")
+@pytest.mark.skipif(not PREVIOUS, reason="SERIATIM_PREVIOUS_PYTHON is not set")
 def test_a_recorder_converts_a_checkpoint_for_the_previous_release(tmp_path: Path, aeron_dir: str):
     program = f"""if True:
         from seriatim.client.checkpoint import CheckpointQuery
@@ -117,5 +117,5 @@ def test_a_recorder_converts_a_checkpoint_for_the_previous_release(tmp_path: Pat
     """
     write_history(tmp_path / "journal")
     with caught_up(tmp_path / "journal", tmp_path / "log", aeron_dir):
-        output = subprocess.check_output([PREVIOUS_PYTHON, "-P", "-c", program], text=True)
+        output = subprocess.check_output([PREVIOUS, "-P", "-c", program], text=True)
     assert bytes.fromhex(output) == GOLDEN.read_bytes()

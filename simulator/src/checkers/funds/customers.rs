@@ -4,11 +4,15 @@ use super::ledger::{Ledger, Name, text};
 use crate::actors::treasury::CUSTOMERS;
 use engine::CustomerStatus::{self, Closed, Frozen, Open};
 use engine::command::{Command, CustomerAction, CustomerCommand, FundsCommand, TransferAction};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Model of the customers' statuses.
 #[derive(Default)]
-pub struct CustomerChecker(BTreeMap<Name, CustomerStatus>);
+pub struct CustomerChecker {
+    statuses: BTreeMap<Name, CustomerStatus>,
+    /// The names that were funded as users, before the venue had a customer.
+    users: BTreeSet<Name>,
+}
 
 impl CustomerChecker {
     /// Checks a command that was accepted, and not as a repeat.
@@ -28,24 +32,29 @@ impl CustomerChecker {
     }
 
     fn set_status(&mut self, name: Name, action: CustomerAction, ledger: &Ledger) -> Result<(), String> {
-        let status = match (action, self.0.get(&name), ledger.has_funds(name)) {
+        let status = match (action, self.statuses.get(&name), ledger.has_funds(name)) {
             (CustomerAction::Open, None, false) | (CustomerAction::Unfreeze, Some(Frozen), _) => Open,
             (CustomerAction::Freeze, Some(Open), _) => Frozen,
             (CustomerAction::Close, Some(Open | Frozen), false) => Closed,
             other => return Err(format!("{:?} was changed; action, status and funds: {other:?}", text(&name))),
         };
-        self.0.insert(name, status);
+        self.statuses.insert(name, status);
         Ok(())
     }
 
     fn check_payer(&self, name: &Name) -> Result<(), String> {
-        if self.0.get(name) == Some(&Frozen) { Err(format!("funds left the frozen {:?}", text(name))) } else { Ok(()) }
+        if self.statuses.get(name) == Some(&Frozen) {
+            Err(format!("funds left the frozen {:?}", text(name)))
+        } else {
+            Ok(())
+        }
     }
 
-    fn check_payee(&self, name: &Name) -> Result<(), String> {
-        match self.0.get(name) {
+    fn check_payee(&mut self, name: &Name) -> Result<(), String> {
+        self.users.extend(self.statuses.is_empty().then_some(name));
+        match self.statuses.get(name) {
             Some(Closed) => Err(format!("funds reached the closed {:?}", text(name))),
-            None if !self.0.is_empty() && CUSTOMERS.contains(name) => {
+            None if CUSTOMERS.contains(name) && !self.users.contains(name) => {
                 Err(format!("funds reached {:?}, who was never opened", text(name)))
             }
             _ => Ok(()),

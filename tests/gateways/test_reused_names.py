@@ -1,0 +1,184 @@
+"""Reused names on real processes, through outages of a gateway, moves and restores."""
+
+import os
+import signal
+from contextlib import closing, suppress
+from pathlib import Path
+
+import pytest
+from websockets.exceptions import InvalidStatus
+from websockets.sync.client import connect
+
+from seriatim import Client
+from seriatim.auth._holders import Secret
+from seriatim.client._owners import query_owner
+from seriatim.engine import (
+    CustomerAction,
+    SetCustomerStatus,
+    Withdraw,
+    tenant_owner,
+)
+from seriatim.engine.state.credentials import BindingStatus
+from seriatim.gateways.credentials.lister import ClientLister
+from seriatim.gateways.credentials.listing import ClientOwner
+from tests.gateways.customer_crowd import processes
+from tests.gateways.customer_venue import BID, CustomerVenue, customer_venue, logs_on
+from tests.waiting import TIMEOUT_S, wait_for
+
+pytestmark = [pytest.mark.system, pytest.mark.timeout(400)]
+
+
+def succeed(venue: CustomerVenue, *words: object) -> None:
+    result = venue.admin(*words)
+    assert result.returncode == 0, result.stderr
+
+
+def fix_gateways(venue: CustomerVenue) -> set[int]:
+    with suppress(OSError):  # a process has just ended
+        return {int(it.name) for it in processes(venue.process.pid) if "gateway\0fix" in (it / "cmdline").read_text()}
+    return set()
+
+
+def totals(venue: CustomerVenue, file: Path) -> list[str] | int:
+    """Return an API key's totals, or the status of its refusal."""
+    response = venue.request(file.read_text().strip())
+    return [each["total"] for each in response.body] if response.status == 200 else response.status
+
+
+@pytest.mark.parametrize("nodes", [1, 3])
+def test_a_removal_that_no_gateway_has_seen_is_no_rotation(tmp_path: Path, nodes: int):
+    """The gateway is paused while it restarts, so no command waits for it."""
+    with customer_venue(tmp_path, nodes, venue_file='[user]\n[fix.client.KEPT]\npassword = "kept"\n') as venue:
+        succeed(venue, "fix-client", "add", "ACME", tmp_path / "old")
+        venue.operate(venue.deposit("fix:ACME"))
+        os.kill(killed := fix_gateways(venue).pop(), signal.SIGKILL)
+        os.kill(paused := wait_for(lambda: fix_gateways(venue) - {killed}).pop(), signal.SIGSTOP)
+        try:
+            for words in ("remove", "ACME"), ("add", "ACME", tmp_path / "new"):
+                venue.admin("fix-client", *words)
+        finally:
+            with suppress(ProcessLookupError):
+                os.kill(paused, signal.SIGCONT)
+        wait_for(lambda: query_owner(venue.config, "fix:ACME").binding is BindingStatus.LOCKED)
+
+
+def test_a_removal_counts_although_the_folder_moves_in_the_same_restart(tmp_path: Path):
+    with customer_venue(tmp_path) as venue:
+        succeed(venue, "fix-client", "add", "KEPT", tmp_path / "kept")
+        without = (venue.folder / "fix.toml").read_text()
+        succeed(venue, "fix-client", "add", "ACME", tmp_path / "old")
+        venue.operate(venue.deposit("fix:ACME"))
+        venue.stop()
+        moved = venue.folder.rename(tmp_path / "moved")
+        venue.folder.symlink_to(moved)  # for the users file and the key
+        venue.folder = moved
+        (moved / "fix.toml").write_text(without)
+        venue.start()
+        venue.admin("fix-client", "add", "ACME", tmp_path / "new")
+        assert query_owner(venue.config, "fix:ACME").binding is BindingStatus.LOCKED
+
+
+@pytest.mark.parametrize(("kind", "prefix"), [("user", ""), ("fix-client", "fix:")])
+def test_a_restore_keeps_a_rotated_secret_and_locks_a_reused_name(tmp_path: Path, kind: str, prefix: str):
+    with customer_venue(tmp_path) as venue:
+        for name in "ROTATED", "EARLY", "LATE":
+            if name == "LATE":
+                venue.back_up()
+            succeed(venue, kind, "add", name, tmp_path / f"old-{name}")
+            venue.operate(venue.deposit(prefix + name))
+        succeed(venue, kind, "rotate", "ROTATED", tmp_path / "ROTATED")
+        for name in "EARLY", "LATE":
+            succeed(venue, kind, "remove", name)
+            venue.admin(kind, "add", name, tmp_path / name)
+        succeed(venue, "operator-key", "rotate", tmp_path / "operator")
+        venue.restore()
+        assert [logs_on(venue, kind, it, tmp_path / it) for it in ("ROTATED", "EARLY", "LATE")] == [True, False, False]
+
+
+def test_the_guides_steps_after_a_restore_give_every_lost_command_its_result(tmp_path: Path):
+    def key(*words: object) -> None:
+        succeed(venue, "api-key", *words)
+
+    def lost_history(transfers: list) -> None:
+        venue.operate(SetCustomerStatus(CustomerAction.OPEN, "c8"), *transfers[:3])
+        key("add", "robot", tmp_path / "robot", "--user=c8")
+        venue.operate(SetCustomerStatus(CustomerAction.FREEZE, "c8"))
+        key("remove", "bob")
+        key("add", "bob", tmp_path / "stranger")
+        venue.operate(transfers[3])
+
+    with customer_venue(tmp_path) as venue:
+        key("add", "bob", tmp_path / "bob")
+        venue.back_up()
+        settings = (venue.folder / "http.toml").read_text()
+        transfers = [venue.deposit("c8", 5), venue.deposit("key:bob"), Withdraw("out", 1, "key:bob", "USD", 9)]
+        transfers.append(venue.deposit("key:bob", 7))
+        lost_history(transfers)
+        with Client(venue.config) as operator:
+            before = operator.funds().balances, operator.customers()
+        (venue.folder / "http.toml").write_text(settings)
+        venue.restore()
+        lost_history(transfers)
+        with Client(venue.config) as operator:
+            assert (operator.funds().balances, operator.customers()) == before
+        assert [totals(venue, tmp_path / each) for each in ("robot", "stranger", "bob")] == [["5"], ["7"], 401]
+
+
+def test_a_firm_at_an_open_gateway_is_disabled_by_its_comp_id(tmp_path: Path):
+    with customer_venue(tmp_path, has_keys=False) as venue:
+        (file := tmp_path / "password").write_text("")
+        assert logs_on(venue, "fix-client", "DESK", file)
+        succeed(venue, "user", "disable", "fix:DESK")
+        assert not logs_on(venue, "fix-client", "DESK", file)
+
+
+def test_a_gateway_that_cannot_list_its_clients_bars_a_funded_successor(tmp_path: Path):
+    with customer_venue(tmp_path) as venue:
+        succeed(venue, "user", "add", "broker", tmp_path / "key")
+        venue.operate(venue.deposit(tenant_owner("RICH", "broker")))
+        with closing(ClientLister("fix:", lambda: venue.config_of("broker", tmp_path / "key"))) as lister:
+            for secret in "old", "", "new":
+                lister.update({name: ClientOwner("", name, Secret(secret)) for name in ("RICH", "POOR") if secret})
+                lister.listed.result(TIMEOUT_S)
+            assert [lister.is_pending(name) for name in ("RICH", "POOR")] == [True, False]
+
+
+def test_a_gateway_that_outlives_a_restore_holds_its_clients_until_the_log_has_them(tmp_path: Path):
+    with customer_venue(tmp_path) as venue, closing(ClientLister("fix:", lambda: venue.config)) as lister:
+        for secret in "old", "", "new":
+            lister.update({"ACME": ClientOwner("", "ACME", Secret(secret))} if secret else {})
+            lister.listed.result(TIMEOUT_S)
+            if secret == "old":
+                venue.operate(venue.deposit("fix:ACME"))
+                venue.back_up()
+        venue.stop()
+        lister.compare()
+        assert lister.is_pending("ACME")
+        venue.restore()
+        wait_for(lambda: not lister.is_pending("ACME"))
+        assert query_owner(venue.config, "fix:ACME", asks_node=True).binding is BindingStatus.LOCKED
+
+
+def test_a_restore_gives_nobody_the_funds_of_an_earlier_key_of_that_name(tmp_path: Path):
+    with customer_venue(tmp_path, has_keys=False) as venue:
+        assert venue.admin("api-key", "add", "jones", tmp_path / "old").returncode == 0
+        venue.operate(venue.deposit("key:jones"), *venue.sign_up("kept"))
+
+        def has_prices() -> bool:
+            with (
+                suppress(InvalidStatus),
+                connect(f"ws://127.0.0.1:{venue.ports[2]}/", additional_headers={"Authorization": "Bearer kept"}),
+            ):
+                return True
+            return False
+
+        wait_for(has_prices)
+        assert venue.request("kept", "/orders", BID).status == 201
+        venue.back_up()
+        assert venue.admin("api-key", "remove", "jones").returncode == 0
+        assert venue.admin("api-key", "add", "jones", tmp_path / "new").returncode == 0
+        venue.operate(venue.deposit("key:jones", 7), *venue.sign_up("lost"))
+        stranger = (tmp_path / "new").read_text().strip()
+        assert [each["total"] for each in venue.request(stranger).body] == ["7"]
+        venue.restore()
+        assert [venue.request(key).status for key in (stranger, "kept", "lost")] == [403, 200, 401]
