@@ -9,7 +9,6 @@ from collections.abc import Callable, Collection, Mapping
 from concurrent.futures import Future
 from contextlib import suppress
 from dataclasses import replace
-from pathlib import Path
 
 from seriatim._common.log import Log
 from seriatim._common.throttled_log import ThrottledLog
@@ -17,12 +16,13 @@ from seriatim.client import Client
 from seriatim.client._admin import call_many, rejection_of
 from seriatim.client._operator_session import operator_client
 from seriatim.client._owners import CUSTOMERS_LOGIC_VERSION, query_credentials
-from seriatim.cluster.settings.store import is_generated, venue_store
+from seriatim.cluster.settings.store import SettingsStore, is_generated, venue_store
 from seriatim.config import ClientConfig
 from seriatim.engine import EventKind
 from seriatim.engine.customers import ListClient
 from seriatim.engine.state.credentials import Credentials
 from seriatim.errors import Disconnected, FollowRefused, LogonRefused, SeriatimError
+from seriatim.gateways.credentials.follower import CredentialFollower
 from seriatim.gateways.credentials.listing import ClientOwner, Listing
 from seriatim.gateways.tenant_funds import tenant_funds
 from seriatim.schemas import FollowEnd
@@ -53,11 +53,14 @@ class ClientLister:
         """Done once no client is waiting for the log."""
         self._changed, self._failures = threading.Condition(), ThrottledLog("seriatim.gateway")
         self._thread = threading.Thread(target=self._run, name="seriatim-lister", daemon=True)
-        self.identify(None, is_complete=False)
+        self._listing = Listing(prefix, config().user, None, is_complete=False)
+        self._follower: CredentialFollower | None = None
+        self._node_store: SettingsStore | None = None
 
-    def identify(self, file: Path | None, *, is_complete: bool) -> None:
+    def identify(self, follower: CredentialFollower) -> None:
         """Start a `Listing` for the gateway's file. Call it before the first `update`."""
-        self._listing = Listing(self._prefix, self._config().user, file, is_complete=is_complete)
+        self._follower, file = follower, follower.file
+        self._listing = Listing(self._prefix, self._config().user, file, is_complete=follower.is_complete)
         self._node_store = venue_store(file.parent) if file and is_generated(file) else None
 
     def update(self, clients: Mapping[str, ClientOwner], proven: Collection[str] = ()) -> None:
@@ -151,14 +154,15 @@ class ClientLister:
             return True
         if compares and logged is None:
             return False
-        if commands := listing.commands(logged):
+        outdated = self._follower.view.outdated() if self._follower else ()
+        if commands := listing.commands(logged, outdated):
             with operator_client(config) as client:
                 if client.logic_version < CUSTOMERS_LOGIC_VERSION:
                     return False
                 rejected = self._send(client, commands)
                 generation = client.generation if compares else 0
             self._bar_successors(config, rejected | (self._barred - {*commands.values()}))
-        listing.confirm(logged)
+        listing.confirm(logged, outdated)
         self._generation = generation or self._generation
         return True
 

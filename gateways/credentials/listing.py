@@ -55,8 +55,11 @@ class Listing:
                 self._wanted[name] = ListClient(self._alias(name), owner, digest, self.id)
         self.clients = clients
 
-    def commands(self, logged: Credentials | None) -> dict[ListClient, str]:
-        """The differences from the log, or else from the last `confirm`. A listing comes with its client's name."""
+    def commands(self, logged: Credentials | None, outdated: Collection[str] = ()) -> dict[ListClient, str]:
+        """The differences from the log, or else from the last `confirm`. A listing comes with its client's name.
+
+        The removal of an `outdated` client waits, because it would lock the new secret of another gateway.
+        """
         changes = changes_between(self._sent, self._wanted)
         if logged is None:
             added = {name: each for name, each in changes.items() if each}
@@ -67,6 +70,8 @@ class Listing:
             ids = {self.id, self.holders.gateway} - {0}  # the host's name or the file's path may have changed
             gone |= {pair: NO_SECRET for pair, gateway in logged.aliases.items() if gateway in ids}
         kept = {(each.alias, each.owner) for each in (added if logged is None else self._wanted).values()}
+        waiting = {self._alias(name) for name in outdated if name not in self._wanted}
+        kept |= {pair for pair in gone if pair[0] in waiting}
         commands = {ListClient(*pair, gone[pair], self.id, listed=False): "" for pair in sorted(gone.keys() - kept)}
         for name, each in sorted(added.items()):
             # If the log has missed the removal of another holder, it would take this listing for a rotation.
@@ -76,9 +81,9 @@ class Listing:
             commands[each] = name
         return commands
 
-    def confirm(self, logged: Credentials | None) -> None:
-        """Note that the `commands` for this argument have been executed."""
-        self._sent = dict(self._wanted)
+    def confirm(self, logged: Credentials | None, outdated: Collection[str] = ()) -> None:
+        """Note that the `commands` for these arguments have been executed."""
+        self._sent = {name: self._sent[name] for name in outdated if name in self._sent} | self._wanted
         if logged is not None and self.id:
             self.holders.add_departed(owner for owner, each in logged.bindings.items() if each == UNCLAIMED)
             if logged or not self.holders.gateway:  # without a recorder, the former id's clients are still unknown

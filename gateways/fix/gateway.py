@@ -420,7 +420,7 @@ class FixGateway:
             self._lister.compare()
         else:
             self._sync_clients()
-            self._lister.identify(self._follower.file, is_complete=self._follower.is_complete)
+            self._lister.identify(self._follower)
             self._follow_cluster()  # a view may have arrived just now
             self._is_listing = True
             self._list_clients(self._view)

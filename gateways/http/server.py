@@ -130,7 +130,7 @@ async def _serve(
     reader = SessionReader(venue)
     try:
         await asyncio.to_thread(follower.sync, "{}:{}".format(*listener.getsockname()))
-        venue.lister.identify(follower.file, is_complete=follower.is_complete)
+        venue.lister.identify(follower)
         keys = effective_keys(config, follower.view, is_cluster=follower.is_cluster)
         has_recorder = bool((await asyncio.to_thread(await_addresses, config.venue)).recorders)
         if not await _run_startup_step(functools.partial(venue.load, keys), ended, retries=has_recorder):

@@ -50,14 +50,14 @@ class Venue:
         self.listing = Listing("fix:", "", self.file, is_complete=True)
         self.reload(self.secret if secret is None else secret, compares=True)
 
-    def reload(self, secret: str, *, compares: bool = False, proven: tuple = ()) -> None:
+    def reload(self, secret: str, *, compares: bool = False, proven: tuple = (), outdated: tuple = ()) -> None:
         self.secret = secret
         self.listing.update({"ACME": ClientOwner("", "ACME", Secret(secret, self.salt))} if secret else {}, proven)
         if self.is_reachable:
             logged = self.logged if compares else None
-            for command in self.listing.commands(logged):
+            for command in self.listing.commands(logged, outdated):
                 assert not isinstance(self.engine.apply(1, command)[0], Rejected)
-            self.listing.confirm(logged)
+            self.listing.confirm(logged, outdated)
 
     def restore(self) -> None:
         self.engine, self._generation = Engine.load(self.backup), self._generation + 1
@@ -127,6 +127,23 @@ def test_an_unreadable_record_is_kept_and_the_log_decides(venue: Venue, text: st
     venue.record.write_text(text)
     venue.restart("rotated")
     assert (venue.is_served, venue.record.read_text()) == (True, text)
+
+
+def test_a_cluster_can_rotate_a_secret_in_one_gateways_file_after_another(venue: Venue, tmp_path: Path):
+    """The cluster revokes the old secret at the second gateway before the first one has listed the new one."""
+    (tmp_path / "other").mkdir()
+    other = Venue(tmp_path / "other", "old")
+    other.engine = venue.engine
+    for secret, (first, second) in enumerate([(venue, other), (other, venue)] * 2):
+        second.reload("", outdated=("ACME",))
+        assert venue.is_served
+        rotate = first.restart if secret else first.reload
+        for step in rotate, second.restart, first.restart:
+            step(str(secret))
+            assert venue.is_served
+    other.reload("", outdated=("ACME",))
+    other.reload("")
+    assert not venue.is_served
 
 
 def test_another_owners_secret_is_no_rotation():

@@ -47,6 +47,10 @@ class GatewayView:
         """True if this credential is revoked."""
         return credential(self.kind, name, fingerprint).hex() in self.refused
 
+    def outdated(self) -> set[str]:
+        """The names whose secrets are refused here, but may have been rotated rather than removed."""
+        return {name for name in self.refused.values() if name in self.issued or name not in self.pins}
+
     def valid_issued(self) -> dict[str, dict[str, Any]]:
         """`issued`, without those that the node has refused since."""
         secrets = {name: self.issued[name]["secret"] for name in self.refused.values() if name in self.issued}

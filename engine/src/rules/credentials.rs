@@ -26,7 +26,7 @@ impl Engine {
         self.credentials.bindings.get(owner) == Some(&Binding::to(secret))
     }
 
-    /// Lists or removes a gateway's client. The ack's id is 1 if its owner is locked. A removal that has a secret applies
+    /// Lists or removes a gateway's client. The ack's id is 1 if its owner is locked. A removal with a secret applies
     /// only to that secret, so it is safe to repeat, and does not undo another gateway's rotation.
     pub(super) fn list_client(&mut self, session: u32, client: &ListClient, events: &mut Vec<Event>) -> CommandResult {
         let ListClient { alias, owner, secret, gateway, listed } = *client;

@@ -136,6 +136,9 @@ class Holders:
         """Those of its other holders. They include `logged` if that is one of theirs, with whatever salt."""
         *earlier, last = self._histories[owner].secrets
         others, logged_id = [each for each in earlier if each.holder != last.holder], logged[1 : 1 + ID_BYTES].hex()
+        own = (self._digest(owner, each) for each in (*earlier, last) if others and each.holder == last.holder)
+        if any(logged.endswith(each[-HASH_BYTES:]) for each in own):
+            return []  # another gateway has seen a rotation where this one saw a revocation
         return [logged if each.id == logged_id else self._digest(owner, each) for each in others]
 
     def _digest(self, owner: str, held: _Held) -> bytes:
