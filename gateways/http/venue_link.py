@@ -420,8 +420,8 @@ class VenueLink:
             await self._check_predecessor(owner)
             session = await self._run_when_reachable(lambda: self._open(owner, credential, yields))
             try:
-                await self._check_still_enabled(owner, connection)
                 trader = await self._load_history(session)
+                await self._check_still_enabled(owner, connection)
             except (SeriatimError, HttpError):
                 self._by_session.pop(session, None)
                 await self._run_blocking(session.close)
