@@ -181,6 +181,8 @@ class CredentialFollower(Closeable):
         response = source.call(name, gateway=self._description, known=token, **fields)
         if "view_changes" in response:
             response["view"] = known.completed(response["view_changes"])
+        if "rotated" in response:
+            response["view"]["rotated"] = response["rotated"]
         if "token" in response:
             self._received = response["token"], GatewayView(**response["view"])
         return response

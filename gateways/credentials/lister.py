@@ -33,7 +33,6 @@ TIMEOUT_S, RETRY_S = 3.0, 0.5
 """The timeout of one attempt, which can delay a shutdown, and the pause after it."""
 UPGRADE_CHECK_S = 5.0
 """Interval between attempts while the log's logic version has no aliases."""
-KINDS = {"key:": "api-key", "fix:": "fix-client"}
 
 
 class ClientLister:
@@ -49,8 +48,9 @@ class ClientLister:
         self._generation, self._may_be_restored = 0, False
         """The generation of the log that has the clients; 0 if none has."""
         self._barred: set[str] = set()
+        self._unchecked: Collection[str] = ()
         self.listed = Future[None]()
-        """Done once no client is waiting for the log."""
+        """Done when the waiting clients are released. It is replaced first if some must wait longer."""
         self._changed, self._failures = threading.Condition(), ThrottledLog("seriatim.gateway")
         self._thread = threading.Thread(target=self._run, name="seriatim-lister", daemon=True)
         self._listing = Listing(prefix, config().user, None, is_complete=False)
@@ -65,9 +65,10 @@ class ClientLister:
 
     def update(self, clients: Mapping[str, ClientOwner], proven: Collection[str] = ()) -> None:
         """See `Listing.update`."""
+        counted = self._with_reuses(clients)
         with self._changed:
             self._wanted = clients
-            self._updates.append((self._with_reuses(clients), proven))
+            self._updates.append((counted, proven))
             self._wake()
             if self._thread.ident is None:
                 self._thread.start()
@@ -82,7 +83,7 @@ class ClientLister:
     def is_pending(self, name: str) -> bool:
         """True if the log may not have this client as it is now."""
         wanted = self._wanted.get(name)
-        is_unsure = bool(self._may_be_restored and wanted and wanted.tenant)
+        is_unsure = bool(self._may_be_restored and wanted and wanted.tenant) or name in self._unchecked
         return wanted != self._listed.get(name) or is_unsure or name in self._barred
 
     def close(self) -> None:
@@ -111,7 +112,7 @@ class ClientLister:
                 return
             config = replace(self._config(), timeout_s=TIMEOUT_S, reconnect_s=TIMEOUT_S)
             try:
-                pause_s = None if self._list(config, compares) else UPGRADE_CHECK_S
+                pause_s = None if self._list(config, compares or self._listing.needs_log) else UPGRADE_CHECK_S
             except (SeriatimError, OSError) as error:
                 with self._changed:
                     self._must_compare = True
@@ -122,20 +123,23 @@ class ClientLister:
 
     def _with_reuses(self, clients: Mapping[str, ClientOwner]) -> Mapping[str, ClientOwner]:
         """A single node's venue file can change twice while its gateway is down. A cluster's view has these counts."""
-        counts = self._node_store.read().section("reuses") if self._node_store else {}
+        if not (self._node_store and self._follower):
+            return clients
+        counts, kind = self._node_store.read().section("reuses"), self._follower.view.kind
         counted = {
             name: client._replace(secret=client.secret._replace(reuses=max(count, client.secret.reuses)))
             for entry, count in counts.items()
-            if (client := clients.get(name := entry.removeprefix(f"{KINDS[self._prefix]}/")))
+            if (client := clients.get(name := entry.removeprefix(f"{kind}/")))
         }
         return {**clients, **counted} if counted else clients
 
-    def _release(self, listed: Mapping[str, ClientOwner]) -> None:
+    def _release(self, listed: Mapping[str, ClientOwner], unchecked: Collection[str] = ()) -> None:
         with self._changed:
-            self._listed = listed
+            self._listed, self._unchecked = listed, unchecked
             self._may_be_restored &= self._must_compare
             if listed is self._wanted and not (self._may_be_restored or self.listed.done()):
-                self.listed.set_result(None)
+                released, self.listed = self.listed, Future() if unchecked else self.listed
+                released.set_result(None)
 
     def _list(self, config: ClientConfig, compares: bool) -> bool:
         """Send the differences. Return False if the venue is too old for them."""
@@ -145,7 +149,8 @@ class ClientLister:
         if self._may_be_restored:
             with suppress(LogonRefused), operator_client(config) as client:
                 if (generation := client.generation) == self._generation:
-                    self._release(self._listed)  # after a mere failover, no logon waits for a recorder
+                    # A failover must not make all wait for a recorder, but a journal copied by hand looks the same.
+                    self._release(self._listed, listing.reused())
         try:
             if compares:
                 generation, logged = self._query(config, generation)

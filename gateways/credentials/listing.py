@@ -3,11 +3,12 @@
 import hashlib
 import socket
 from collections.abc import Collection, Mapping
+from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple
 
 from seriatim._common.deltas import DerivedTable, changes_between
-from seriatim.auth._holders import Holders, Secret
+from seriatim.auth._holders import Holders, Secret, holder_id
 from seriatim.engine import FieldOutOfRangeError, tenant_owner
 from seriatim.engine.customers import ListClient
 from seriatim.engine.state.credentials import NO_SECRET, UNCLAIMED, Binding, BindingStatus, Credentials
@@ -38,6 +39,12 @@ class Listing:
         self._owners = DerivedTable[str, ClientOwner, str](self._owner_of)
         self._wanted: dict[str, ListClient] = {}
         self._sent: dict[str, ListClient] = {}
+        self._returned: set[str] = set()
+
+    @property
+    def needs_log(self) -> bool:
+        """True if a removed client is back with its secret, which the log may have under another salt."""
+        return bool(self._returned)
 
     def update(self, clients: Mapping[str, ClientOwner], proven: Collection[str] = ()) -> None:
         """Make these the clients, by name. The sessions of the `proven` tenants show their present secrets."""
@@ -45,6 +52,8 @@ class Listing:
         for name, client in changes.items():
             if client and client.tenant in proven:
                 self.holders.forget_departed(owners[name])
+            if client and self.holders.would_return(owners[name], client.secret):
+                self._returned.add(name)
         secrets = {owners[name]: each.secret for name, each in clients.items() if owners[name] and not each.user}
         self.holders.update(secrets, is_complete=self._is_complete)
         self.holders.save()
@@ -64,7 +73,9 @@ class Listing:
         if logged is None:
             added = {name: each for name, each in changes.items() if each}
         else:
-            added = {name: each for name, each in self._wanted.items() if not self._has(logged, each)}
+            added = {
+                it: each for it, each in self._wanted.items() if it in self._returned or not self._has(logged, each)
+            }
         gone = {(it.alias, it.owner): it.secret for it in filter(None, map(self._sent.get, changes))}
         if logged and self.id:
             ids = {self.id, self.holders.gateway} - {0}  # the host's name or the file's path may have changed
@@ -78,12 +89,15 @@ class Listing:
             bound = logged.bindings.get(each.owner, UNCLAIMED).listed if logged else self._sent.get(name, each).secret
             others = () if self.clients[name].user else self.holders.digests_of_others(each.owner, bound)
             commands |= {ListClient(each.alias, each.owner, other, self.id, listed=False): "" for other in others}
+            if name in self._returned and holder_id(bound) == holder_id(each.secret):
+                commands[replace(each, secret=each.secret[:1] + bound[1:])] = name  # with the present count of reuses
             commands[each] = name
         return commands
 
     def confirm(self, logged: Credentials | None, outdated: Collection[str] = ()) -> None:
         """Note that the `commands` for these arguments have been executed."""
         self._sent = {name: self._sent[name] for name in outdated if name in self._sent} | self._wanted
+        self._returned.clear()
         if logged is not None and self.id:
             self.holders.add_departed(owner for owner, each in logged.bindings.items() if each == UNCLAIMED)
             if logged or not self.holders.gateway:  # without a recorder, the former id's clients are still unknown
@@ -94,6 +108,10 @@ class Listing:
         """The owner of each of these clients whose name another secret has had."""
         owners = self._owners(self.clients)
         return {name: owners[name] for name in names if self.holders.is_successor(owners.get(name, ""))}
+
+    def reused(self) -> set[str]:
+        """The names that an older copy of the log may have bound to another holder."""
+        return {*self.successors(self.clients), *(name for name, each in self.clients.items() if each.secret.reuses)}
 
     def _has(self, logged: Credentials, client: ListClient) -> bool:
         gateway = logged.aliases.get((client.alias, client.owner))

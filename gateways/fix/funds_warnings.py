@@ -11,7 +11,7 @@ from seriatim.gateways.tenant_funds import STRANDED, tenant_funds
 
 log = Log("seriatim.fix")
 
-INHERITED = "an added client has the funds that were left under its CompID. Check that it is the same firm"
+INHERITED = "funds were left under an added client's CompID. Check that it is the same firm"
 
 
 class FundsWarnings:

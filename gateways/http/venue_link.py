@@ -131,13 +131,15 @@ class VenueLink:
         await self.directory.load(keys, self.recorder_pool)
         await self.wait_until_listed(self._config.timeout_s)
 
-    async def wait_until_listed(self, timeout_s: float) -> None:
-        """Wait until the log has the changed keys, but at most this long."""
+    async def wait_until_listed(self, timeout_s: float, name: str = "") -> None:
+        """Wait until the log has the changed keys and the one with this `name`, but at most this long."""
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(timeout_s):
                 if self._reloading is not None:
                     await asyncio.wait([self._reloading])
                 await asyncio.shield(asyncio.wrap_future(self.lister.listed))
+                if self.lister.is_pending(name):
+                    await asyncio.shield(asyncio.wrap_future(self.lister.listed))
 
     def reload(self, keys: tuple[ApiKey, ...], venue: ClientConfig) -> None:
         """Adopt new API keys, and the key and CA of `venue`. Changed keys that have no user are logged off, and their
@@ -369,7 +371,7 @@ class VenueLink:
             return owner.session
         name = owner.session.removeprefix(PREFIX)
         if owner.session not in self.directory.sessions or self.lister.is_pending(name):
-            await self.wait_until_listed(self._config.timeout_s)
+            await self.wait_until_listed(self._config.timeout_s, name)
         if (key_session := self.directory.sessions.get(owner.session)) is None or self.lister.is_pending(name):
             raise venue_unreachable()
         return key_session.name

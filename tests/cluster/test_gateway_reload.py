@@ -1,4 +1,4 @@
-"""An HTTP gateway keeps trading while its cluster commits the edits of its file."""
+"""Gateways keep trading while their cluster commits the edits of their files."""
 
 import json
 import signal
@@ -9,7 +9,7 @@ import pytest
 
 from seriatim.cluster.config import load_cluster
 from seriatim.venue.supervisor.venue import SupervisedVenue
-from tests.cluster.test_gateway_credentials import Gateway, Venue, key, secret
+from tests.cluster.test_gateway_credentials import Gateway, Venue, client, key, secret
 from tests.gateways.market_venue import open_socket
 from tests.waiting import TIMEOUT_S, wait_for
 
@@ -37,3 +37,26 @@ def test_a_reload_spares_a_user_s_other_keys_and_waits_for_members_in_the_backgr
                 assert gateway.orders("kept") == [201]
                 assert "has not confirmed" not in str(gateway.timed_log())
         wait_for(lambda: gateway.orders("last") == [401])
+
+
+@pytest.mark.timeout(400)
+def test_a_rotation_in_one_of_two_files_locks_nobody(tmp_path: Path):
+    words = {"PLAIN": "PLAIN", "PINNED": "PINNED"}
+
+    def tables() -> str:
+        return "".join(client(name).replace(secret(name), secret(word)) for name, word in words.items())
+
+    with (
+        SupervisedVenue(tmp_path) as supervised,
+        Gateway(venue := Venue(supervised), "fix", tables()) as first,
+        Gateway(venue, "fix", tables()) as second,
+    ):
+        venue.admin("fix-client rotate PINNED", "commanded")
+        words["PINNED"] = "commanded"
+        first.write(tables())
+        venue.reload()
+        assert all(first.trades(*each) for each in words.items())
+        words = {name: f"new-{name}" for name in words}
+        for gateway in first, second:
+            gateway.restart(tables())
+            assert [gateway.trades(*each) for each in words.items()] == [True, True]

@@ -21,7 +21,7 @@ class Venue:
 
     def __init__(self, folder: Path, secret: str = "", logic_version: int = 9) -> None:
         self.file, self.secret, self.salt, self.is_reachable = folder / "fix.toml", secret, "", True
-        self.record = folder / "fix.toml-holders.json"
+        self.record, self.reuses = folder / "fix.toml-holders.json", 0
         self.engine, self._generation = Engine(logic_version=logic_version), 0
         self.engine.apply(1, Asset("USD", 0))
         if logic_version < 9:
@@ -51,10 +51,10 @@ class Venue:
         self.reload(self.secret if secret is None else secret, compares=True)
 
     def reload(self, secret: str, *, compares: bool = False, proven: tuple = (), outdated: tuple = ()) -> None:
-        self.secret = secret
-        self.listing.update({"ACME": ClientOwner("", "ACME", Secret(secret, self.salt))} if secret else {}, proven)
+        self.secret, client = secret, ClientOwner("", "ACME", Secret(secret, self.salt, self.reuses))
+        self.listing.update({"ACME": client} if secret else {}, proven)
         if self.is_reachable:
-            logged = self.logged if compares else None
+            logged = self.logged if compares or self.listing.needs_log else None
             for command in self.listing.commands(logged, outdated):
                 assert not isinstance(self.engine.apply(1, command)[0], Rejected)
             self.listing.confirm(logged, outdated)
@@ -84,6 +84,30 @@ def test_after_a_restore_only_the_record_vouches_for_another_secret_or_salt(venu
         venue.record.unlink()
     venue.restore()
     assert venue.is_served == venue.deposit() == has_record
+
+
+@pytest.mark.parametrize("restarts", [False, True])
+@pytest.mark.parametrize("secret", ["old", "new"])
+def test_only_the_same_secret_regains_a_name_that_was_removed_under_another_salt(venue: Venue, secret, restarts):
+    venue.reload("")
+    venue.salt, venue.reuses = "other", 1
+    (venue.restart if restarts else venue.reload)(secret)
+    assert venue.is_served == (secret == "old")
+
+
+@pytest.mark.parametrize("is_stranger", [False, True])
+def test_an_outdated_recorder_neither_hides_a_return_nor_admits_a_stranger(venue: Venue, is_stranger: bool):
+    logged = venue.logged
+    venue.reload("")
+    if is_stranger:
+        venue.reload("new")
+        logged, venue.engine = venue.logged, Engine.load(venue.backup)  # copied back by hand
+    else:
+        venue.is_reachable = False
+        venue.reload("old")
+    for command in venue.listing.commands(logged):
+        venue.engine.apply(1, command)
+    assert venue.is_served != is_stranger
 
 
 def test_an_old_copy_of_the_record_vouches_for_no_stranger(venue: Venue):

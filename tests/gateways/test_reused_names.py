@@ -1,7 +1,10 @@
 """Reused names on real processes, through outages of a gateway, moves and restores."""
 
+import json
 import os
+import shutil
 import signal
+import threading
 from contextlib import closing, suppress
 from pathlib import Path
 
@@ -11,7 +14,7 @@ from websockets.sync.client import connect
 
 from seriatim import Client
 from seriatim.auth._holders import Secret
-from seriatim.client._owners import query_owner
+from seriatim.client._owners import query_credentials, query_owner
 from seriatim.engine import (
     CustomerAction,
     SetCustomerStatus,
@@ -157,6 +160,62 @@ def test_a_gateway_that_outlives_a_restore_holds_its_clients_until_the_log_has_t
         venue.restore()
         wait_for(lambda: not lister.is_pending("ACME"))
         assert query_owner(venue.config, "fix:ACME", asks_node=True).binding is BindingStatus.LOCKED
+
+
+def test_a_reused_name_waits_for_the_log_although_no_generation_has_begun(tmp_path: Path, monkeypatch):
+    def slow_query(*arguments, **options):
+        may_respond.wait(TIMEOUT_S)
+        return query_credentials(*arguments, **options)
+
+    def list_with(**secrets: str) -> None:
+        lister.update({it: ClientOwner("", it, Secret(each)) for it, each in {"KEPT": "kept", **secrets}.items()})
+        lister.listed.result(TIMEOUT_S)
+
+    may_respond = threading.Event()
+    with customer_venue(tmp_path) as venue, closing(ClientLister("fix:", lambda: venue.config)) as lister:
+        list_with(ACME="old")
+        venue.operate(venue.deposit("fix:ACME"))
+        venue.stop()
+        shutil.copytree(venue.folder, tmp_path / "copy")
+        venue.start()
+        list_with()
+        list_with(ACME="new")
+        venue.stop()
+        shutil.rmtree(venue.folder)
+        (tmp_path / "copy").rename(venue.folder)
+        venue.start()
+        monkeypatch.setattr("seriatim.gateways.credentials.lister.query_credentials", slow_query)
+        lister.compare()
+        wait_for(lambda: not lister.is_pending("KEPT"))
+        is_held = lister.is_pending("ACME")
+        may_respond.set()
+        assert is_held
+        lister.listed.result(TIMEOUT_S)
+        assert query_owner(venue.config, "fix:ACME", asks_node=True).binding is BindingStatus.LOCKED
+
+
+def test_one_command_enables_the_owners_that_a_restore_without_records_has_locked(tmp_path: Path):
+    with customer_venue(tmp_path) as venue:
+        for name in "ABC":
+            succeed(venue, "fix-client", "add", name, tmp_path / name)
+        venue.back_up()
+        succeed(venue, "operator-key", "rotate", tmp_path / "operator")
+        (venue.folder / "fix.toml-holders.json").unlink()
+        venue.restore()
+        locked = [each["owner"] for each in json.loads(venue.admin("funds", "show", "--json").stdout)["locked"]]
+        assert locked == ["fix:A", "fix:B", "fix:C"]
+        result = venue.admin("user", "enable", "fix:A", "key:nobody", "fix:C", "--json")
+        assert [json.loads(line)["done"] for line in result.stdout.splitlines()] == [True, False, True]
+        assert (result.returncode, "key:nobody" in result.stderr) == (1, True)
+        assert [logs_on(venue, "fix-client", name, tmp_path / name) for name in "ABC"] == [True, False, True]
+
+
+def test_a_customer_whose_name_a_user_takes_is_shown_as_locked(tmp_path: Path):
+    with customer_venue(tmp_path) as venue:
+        venue.operate(*venue.sign_up("c1"))
+        venue.admin("user", "add", "c1", tmp_path / "key")
+        assert "c1 is locked" in venue.admin("customer", "show", "c1").stderr
+        assert not logs_on(venue, "user", "c1", tmp_path / "key")
 
 
 def test_a_restore_gives_nobody_the_funds_of_an_earlier_key_of_that_name(tmp_path: Path):

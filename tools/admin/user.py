@@ -9,13 +9,14 @@ import click
 from seriatim.config import ClientConfig
 from seriatim.engine import FieldOutOfRangeError, SetUserStatus, UserAction
 from seriatim.engine.values import owner_name
-from seriatim.errors import SeriatimError
+from seriatim.errors import CommandRejected, SeriatimError
 from seriatim.tools.admin.execution import Action, execute, sends_command
 from seriatim.tools.admin.param_types import ID_MAX
 from seriatim.tools.admin.wallet_owners import WalletOwners
 from seriatim.tools.options.param_types import Integer
 from seriatim.tools.options.shared import option
 
+LOOKED_UP = "fix:", "tenant:"
 LOOKUP_TIMEOUT_S = 2.0
 HELP = {
     UserAction.DISABLE: (
@@ -35,7 +36,8 @@ HELP = {
     ),
     UserAction.RELEASE: ("Lift a user's kill switch.", "A disabled user stays disabled."),
 }
-EXAMPLES = """NAME is a user or customer, key:NAME for an API key, or fix:COMPID for a FIX client.
+EXAMPLES = """NAME is a user or customer, key:NAME for an API key, or fix:COMPID for a FIX client. Several
+names get one result each, also after a rejection.
 
 \b
 Examples:
@@ -54,7 +56,7 @@ def status_command(action: UserAction) -> click.Command:
     name, (summary, details) = action.name.lower(), HELP[action]
 
     @click.command(name, short_help=summary, help=f"{summary}\n\n{details}\n\n{EXAMPLES.format(action=name)}")
-    @click.argument("target", metavar="[NAME]", default="")
+    @click.argument("targets", metavar="[NAME]...", nargs=-1)
     @option(
         "--of-session",
         type=Integer(1, ID_MAX),
@@ -62,27 +64,43 @@ def status_command(action: UserAction) -> click.Command:
         help="Apply to the owner of this session instead of NAME.",
     )
     @sends_command
-    def run(target: str, of_session: int | None) -> SetUserStatus | Action:
-        if bool(target) == (of_session is not None):
+    def run(targets: tuple[str, ...], of_session: int | None) -> SetUserStatus | Action:
+        if any(targets) == (of_session is not None):
             raise click.UsageError("give either a user's NAME or --of-session.")
-        if target.startswith(("fix:", "tenant:")):
-            return partial(_send_to_tenant, SetUserStatus(action, target))
+        if of_session is not None:
+            return SetUserStatus(action, "", of_session)
         try:
-            owner_name("NAME", target)
+            for target in targets:
+                if not target.startswith(LOOKED_UP):
+                    owner_name("NAME", target)
         except FieldOutOfRangeError as error:
             raise click.BadParameter(str(error), param_hint="NAME") from None
-        return SetUserStatus(action, target, of_session or 0)
+        return partial(_send, action, targets)
 
     return run
 
 
-def _send_to_tenant(status: SetUserStatus, config: ClientConfig, as_json: bool) -> None:
-    """The log has no alias for a removed client, or for that of a gateway which admits everybody."""
+def _send(action: UserAction, names: tuple[str, ...], config: ClientConfig, as_json: bool) -> None:
+    """Raises CommandRejected at the end if one was rejected."""
     owners = WalletOwners(replace(config, timeout_s=min(config.timeout_s, LOOKUP_TIMEOUT_S)))
+    rejected = list[CommandRejected]()
+    for name in names:
+        try:
+            execute(config, SetUserStatus(action, _resolved(name, owners)), as_json)
+        except CommandRejected as error:
+            rejected.append(CommandRejected(f"{name}: {error}", error.reason) if names[1:] else error)
+    for error in rejected[:-1]:
+        click.echo(f"seriatim: {error}", err=True)
+    if rejected:
+        raise rejected[-1]
+
+
+def _resolved(name: str, owners: WalletOwners) -> str:
+    """The log has no alias for a removed client, or for that of a gateway which admits everybody."""
     with suppress(SeriatimError):  # the engine then decides, because a kill must not depend on a recorder
-        if not owners.is_known(status.user):
-            status = replace(status, user=owners.resolve(status.user, unchecked=True))
-    execute(config, status, as_json)
+        if name.startswith(LOOKED_UP) and not owners.is_known(name):
+            return owners.resolve(name, unchecked=True)
+    return name
 
 
 for user_action in HELP:

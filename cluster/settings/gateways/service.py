@@ -113,7 +113,7 @@ class GatewayService:
             self._sent[gateway] = dict([*sent.items(), (token, view)][-VIEWS_KEPT:])
         base = sent.get(str(call.fields.get("known")))
         fields = {"view": view.as_json()} if base is None else {"view_changes": view.since(base)}
-        return fields | {"token": token, "leads": leads, "peers": peers}
+        return fields | {"token": token, "leads": leads, "peers": peers, "rotated": view.rotated}
 
     def _serve_poll(self, call: Call) -> Fields:
         self._current()

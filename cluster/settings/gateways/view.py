@@ -30,10 +30,12 @@ class GatewayView:
     pins: dict[str, int] = field(default_factory=dict[str, int])
     tag_key: str = ""
     """The key of the digests that the gateway stores in the log."""
+    rotated: list[str] = field(default_factory=list[str])
+    """The pinned names whose secrets now come from gateways' files."""
 
     def as_json(self) -> dict[str, Any]:
-        """The arguments of the constructor."""
-        return {name: getattr(self, name) for name in self.__slots__}
+        """The arguments of the constructor, without `rotated`, which a gateway of release 0.4.0 would reject."""
+        return {name: getattr(self, name) for name in self.__slots__ if name != "rotated"}
 
     def since(self, base: Self) -> dict[str, Any]:
         """Like `as_json`, with only the changes of the large tables."""
@@ -48,8 +50,8 @@ class GatewayView:
         return credential(self.kind, name, fingerprint).hex() in self.refused
 
     def outdated(self) -> set[str]:
-        """The names whose secrets are refused here, but may have been rotated rather than removed."""
-        return {name for name in self.refused.values() if name in self.issued or name not in self.pins}
+        """The names that may have been rotated rather than removed, if this gateway has no valid secret for them."""
+        return {*self.rotated, *(it for it in self.refused.values() if it in self.issued or it not in self.pins)}
 
     def valid_issued(self) -> dict[str, dict[str, Any]]:
         """`issued`, without those that the node has refused since."""
@@ -96,4 +98,5 @@ def view_of(settings: Settings, kind: str, listed: dict[str, str]) -> GatewayVie
     ]
     names = *displaced, *(name for name, fingerprint in listed.items() if fingerprint in revoked)
     refused = {credential(kind, name, listed[name]).hex(): name for name in names}
-    return GatewayView(kind, settings.revision, issued, refused, pins, tag_key(settings, kind))
+    rotated = sorted(name for name, entry, _ in rows if entry.pinned_at and entry.fingerprints and not entry.secret)
+    return GatewayView(kind, settings.revision, issued, refused, pins, tag_key(settings, kind), rotated)

@@ -14,6 +14,7 @@ from typing import NamedTuple
 from seriatim._common.atomic_files import SECRET, write_file
 from seriatim._common.deltas import changes_between
 from seriatim._common.log import Log
+from seriatim._common.throttled_log import ThrottledLog
 from seriatim.auth._credentials import digest_of
 
 log = Log("seriatim.auth")
@@ -60,6 +61,7 @@ class Holders:
         self._sees_rotations, self._is_changed = sees_rotations, False
         self._histories: dict[str, _History] = {}
         self._listed: Mapping[str, Secret] = {}
+        self._failures = ThrottledLog("seriatim.auth")
         self.gateway = 0
         """The id under which the log has this gateway's clients."""
         try:
@@ -94,7 +96,7 @@ class Holders:
         self._listed = listed
 
     def _add(self, owner: str, secret: Secret, known: Callable[[], set[str]]) -> None:
-        before, fingerprint = self._histories.get(owner), digest_of("held", secret.text)[:16].hex()
+        before, fingerprint = self._histories.get(owner), _fingerprint(secret)
         earlier = before.secrets if before else []
         if (held := next((each for each in earlier if each.fingerprint == fingerprint), None)) is None:
             held = _Held(fingerprint, 0, _hash(secret.salt, owner, fingerprint)[:ID_BYTES].hex())
@@ -124,6 +126,11 @@ class Holders:
         history = self._histories[owner]
         history.secrets, self._is_changed = [history.secrets[-1]._replace(holder=0)], True
 
+    def would_return(self, owner: str, secret: Secret) -> bool:
+        """True if this secret has held an owner that is not listed now."""
+        history = self._histories.get(owner, _History())
+        return not history.is_listed and any(each.fingerprint == _fingerprint(secret) for each in history.secrets)
+
     def is_successor(self, owner: str) -> bool:
         """True if a listed owner has had another holder before."""
         return owner in self._listed and self._histories[owner].secrets[-1].holder > 0
@@ -135,10 +142,10 @@ class Holders:
     def digests_of_others(self, owner: str, logged: bytes = b"") -> list[bytes]:
         """Those of its other holders. They include `logged` if that is one of theirs, with whatever salt."""
         *earlier, last = self._histories[owner].secrets
-        others, logged_id = [each for each in earlier if each.holder != last.holder], logged[1 : 1 + ID_BYTES].hex()
+        others, logged_id = [each for each in earlier if each.holder != last.holder], holder_id(logged)
         own = (self._digest(owner, each) for each in (*earlier, last) if others and each.holder == last.holder)
         if any(logged.endswith(each[-HASH_BYTES:]) for each in own):
-            return []  # another gateway has seen a rotation where this one saw a revocation
+            logged_id = ""  # another gateway has seen a rotation where this one saw a revocation
         return [logged if each.id == logged_id else self._digest(owner, each) for each in others]
 
     def _digest(self, owner: str, held: _Held) -> bytes:
@@ -162,7 +169,20 @@ class Holders:
             )
             self._is_changed = False
         except OSError as error:
-            log.info("the record of reused names lasts only for this run", file=str(self._file), error=error.strerror)
+            self._failures.warning(
+                "the record of reused names lasts only for this run; let this process write it",
+                file=str(self._file),
+                error=error.strerror,
+            )
+
+
+def holder_id(digest: bytes) -> str:
+    """The holder's id in a `SecretDigest`."""
+    return digest[1 : 1 + ID_BYTES].hex()
+
+
+def _fingerprint(secret: Secret) -> str:
+    return digest_of("held", secret.text)[:16].hex()
 
 
 def _hash(salt: str, owner: str, fingerprint: str) -> bytes:
