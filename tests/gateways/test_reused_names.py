@@ -24,6 +24,8 @@ from seriatim.engine import (
 from seriatim.engine.state.credentials import BindingStatus
 from seriatim.gateways.credentials.lister import ClientLister
 from seriatim.gateways.credentials.listing import ClientOwner
+from seriatim.gateways.http.keys import hash_of
+from seriatim.venue.supervisor.services import GatewayProcess
 from tests.gateways.customer_crowd import processes
 from tests.gateways.customer_venue import BID, CustomerVenue, customer_venue, logs_on
 from tests.waiting import TIMEOUT_S, wait_for
@@ -160,6 +162,33 @@ def test_a_gateway_that_outlives_a_restore_holds_its_clients_until_the_log_has_t
         venue.restore()
         wait_for(lambda: not lister.is_pending("ACME"))
         assert query_owner(venue.config, "fix:ACME", asks_node=True).binding is BindingStatus.LOCKED
+
+
+def test_an_http_gateway_that_outlives_a_restore_gives_each_key_its_own_funds(tmp_path: Path):
+    def write(**secrets: str) -> None:
+        file.write_text("".join(f'[key.{name}]\nhash = "{hash_of(each)}"\n' for name, each in secrets.items()))
+
+    def funds_of(secret: str) -> list[str] | int:
+        (tmp_path / "secret").write_text(secret)
+        wait_for(lambda: venue.request(secret, "/orders", BID).status != 503)
+        return totals(venue, tmp_path / "secret")
+
+    file = tmp_path / "own.toml"
+    write(ann="ann", jones="old")
+    with (
+        customer_venue(tmp_path, has_keys=False) as venue,
+        GatewayProcess(venue.aeron_dir, "--config", str(file), protocol="http") as gateway,
+    ):
+        venue.ports = [gateway.port]
+        venue.operate(venue.deposit("key:ann", 50), venue.deposit("key:jones"))
+        venue.back_up()
+        for secrets in {}, {"jones": "new"}:
+            write(ann="rotated", **secrets)
+            succeed(venue, "reload", "--json")
+        assert funds_of("new") in ([], 403)
+        venue.restore()
+        assert funds_of("new") in ([], 403)
+        assert [each for each in funds_of("rotated") if each != "0"] == ["50"]
 
 
 def test_a_reused_name_waits_for_the_log_although_no_generation_has_begun(tmp_path: Path, monkeypatch):
