@@ -17,7 +17,7 @@ from seriatim._common.deltas import DerivedTable
 from seriatim._common.log import Log
 from seriatim._common.throttled_log import ThrottledLog
 from seriatim._reload.apply import venue_processes
-from seriatim._transport.discovery import addresses_of, await_addresses
+from seriatim._transport.discovery import await_addresses, with_learned_members
 from seriatim.auth._credentials import KINDS, credential, issued_fingerprint
 from seriatim.client import Link
 from seriatim.cluster.clients import watch_of
@@ -28,7 +28,7 @@ from seriatim.cluster.settings.differences import REPORTED_MAX, Difference, publ
 from seriatim.cluster.settings.gateways.view import POLL_S, GatewayView
 from seriatim.cluster.settings.planner import SECRETS, Objection, Value
 from seriatim.cluster.settings.store import is_generated
-from seriatim.config import IPC, ClientConfig
+from seriatim.config import ClientConfig
 from seriatim.errors import ConfigError, NoAnswer, SeriatimError
 from seriatim.gateways.credentials.node_check import revoked_among
 from seriatim.gateways.credentials.notes import Notes
@@ -338,9 +338,7 @@ class CredentialFollower(Closeable):
             return
         try:
             if self._link is None:
-                venue, known = self._venue.current(), addresses_of(self._venue)
-                if known.is_cluster and known.members:
-                    venue = replace(venue, ingress=IPC, members=tuple(known.members))
+                venue = with_learned_members(self._venue)
                 self._link = Link(replace(venue, timeout_s=RETRY_MAX_S, reconnect_s=RETRY_MAX_S))
                 self._link.connect()
             refused = {each.hex(): names[each] for each in revoked_among(self._link, list(names))}

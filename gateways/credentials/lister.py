@@ -12,6 +12,7 @@ from dataclasses import replace
 
 from seriatim._common.log import Log
 from seriatim._common.throttled_log import ThrottledLog
+from seriatim._transport.discovery import with_learned_members
 from seriatim.client import Client
 from seriatim.client._admin import call_many, rejection_of
 from seriatim.client._operator_session import operator_client
@@ -147,7 +148,7 @@ class ClientLister:
         if not (listing.clients or self._listed or listing.id):
             return True
         if self._may_be_restored:
-            with suppress(LogonRefused), operator_client(config) as client:
+            with suppress(LogonRefused), operator_client(with_learned_members(config)) as client:
                 if (generation := client.generation) == self._generation:
                     # A failover must not make all wait for a recorder, but a journal copied by hand looks the same.
                     self._release(self._listed, listing.reused())
@@ -161,7 +162,7 @@ class ClientLister:
             return False
         outdated = self._follower.view.outdated() if self._follower else ()
         if commands := listing.commands(logged, outdated):
-            with operator_client(config) as client:
+            with operator_client(with_learned_members(config)) as client:
                 if client.logic_version < CUSTOMERS_LOGIC_VERSION:
                     return False
                 rejected = self._send(client, commands)

@@ -23,7 +23,7 @@ from seriatim.errors import SeriatimError
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.http.keys import hash_of
 from tests.cluster.hosts import Host, Hosts, request
-from tests.command_line import output_of
+from tests.command_line import output_of, run_main
 from tests.gateways.deployment import order
 from tests.recorder.recorder_help import replayed_events
 from tests.tools.processes import children
@@ -31,7 +31,8 @@ from tests.waiting import wait_for
 
 pytestmark = [pytest.mark.system, pytest.mark.timeout(1_200)]
 
-KINDS = "user", "api-key", "fix-client"
+PREFIXES = {"user": "", "api-key": "key:", "fix-client": "fix:"}
+KINDS = tuple(PREFIXES)
 NAMES = "FILED", "ANN", "BOB"
 FILED_SECRET = "a-secret-from-the-first-day"
 FIRST_FILES = {
@@ -122,6 +123,16 @@ class Churn:
         (file := self.hosts.folder / "secret").write_text(secret)
         return json.loads(host.run("admin", *arguments, *([file] if secret else []), "--json"))
 
+    def add_again(self, admin: Host, entry: Host, new: Credential) -> dict:
+        """The former holder has live orders, so the name is locked until it is enabled."""
+        owner = PREFIXES[new.kind] + new.name
+        (file := self.hosts.folder / "secret").write_text(new.secret)
+        added = run_main("admin", new.kind, "add", new.name, file, "--json", "--cluster", admin.file)
+        assert not self.trades(entry, new)
+        wait_for(lambda: "locked" in self.admin(admin, "funds", "show"))
+        self.admin(admin, "user", "enable", owner)
+        return json.loads(added.stdout)
+
     def change(self, kind: str, hosts: list[Host]) -> None:
         """A credential that is revoked has an open logon, which sends an order right after the acknowledgement."""
         admin, entry = self.random.choices(hosts, k=2)
@@ -132,7 +143,10 @@ class Churn:
             if old:
                 self.await_trade(entry, old)
                 send = stack.enter_context(logged_on(entry, old))
-            result = self.admin(admin, kind, action, new.name, secret="" if action == "remove" else new.secret)
+            if action == "add" and any(each[:2] == new[:2] for each in self.revoked):
+                result = self.add_again(admin, entry, new)
+            else:
+                result = self.admin(admin, kind, action, new.name, secret="" if action == "remove" else new.secret)
             assert self.standby.is_running or result["standbys_lacking"] == [self.standby.id]
             self.valid += [] if action == "remove" else [new]
             if old:

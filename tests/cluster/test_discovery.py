@@ -83,6 +83,7 @@ def check_gateways(
     wait_for(lambda: web.request("GET", "/ready").status == 200)
     assert web.order("sell", 2, "200").status == 201
     wait_for(lambda: len(web.request("GET", "/instruments/OAK/book").body.get("asks", ())) == 2)
+    assert web.request("POST", "/admin/resume", {"instrument": "OAK"}, who="admin").status == 200
     trade(fix, "FIRM")
     wait_queried(lambda: cluster_status(cluster.config, with_hosts=True)["gateways"])  # one follows the credentials
     trade(fix_of_file, "OTHER")
@@ -108,7 +109,7 @@ def test_clients_of_one_follower_outlive_all_members(tmp_path: Path, monkeypatch
         table = (
             f'[venue]\ningress = "{first.ingress[0]}"\nkey-file = "{cluster.key_file}"\ntls-ca-file = "tls/ca.pem"\n'
         )
-        (tmp_path / "fix.toml").write_text(table)
+        (tmp_path / "fix.toml").write_text(f"{table}[client.FIRM]\n")
         fix = venue.add_gateway("fix", "--config", str(tmp_path / "fix.toml"))
         market = "--market-data", f"127.0.0.1:{free_port()}"
         http = venue.add_gateway("http", "--config", str(write_http_config(tmp_path, table)), *market)

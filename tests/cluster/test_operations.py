@@ -257,7 +257,7 @@ def test_the_logic_version_is_raised_once_all_members_have_been_restarted(tmp_pa
             wait_queried(lambda: "cluster upgrade" in run_main("cluster", "status", cluster.file).stdout)
             assert operate(cluster, "upgrade") == {"previous_logic_version": 6, "logic_version": 9}
         cluster.members[0].command += older
-        with pytest.raises(NodeFailed, match="the log has reached 8"):
+        with pytest.raises(NodeFailed, match="the log has reached 9"):
             cluster.members[0].start()
 
 

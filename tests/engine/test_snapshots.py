@@ -35,7 +35,7 @@ def test_engines_that_repeatedly_exchange_snapshots_agree(admin_ratio, steps: in
 
 @pytest.mark.system
 def test_random_runs_fill_every_section():
-    sections, filled = {"VENU", "USER", "TENA", "STAT", "INST", "QUEU", "STOP", "RISK", "TASK", "FILL"}, set()
+    sections, filled = {"VENU", "USER", "TENA", "STAT", "INST", "QUEU", "STOP", "RISK", "TASK", "FILL", "BUST"}, set()
     for seed in range(40):
         chooser, checker = SeededChooser(random.Random(seed)), DifferentialChecker(save_every=1)
         for _ in range(700):

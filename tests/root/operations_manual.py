@@ -85,6 +85,10 @@ TESTED_ELSEWHERE = {
         (f"seriatim admin settings {command}" for command in ("show", "diff venue.toml", "apply venue.toml")),
         "tools/admin/test_settings.py::test_a_conflict_is_reported_everywhere_until_apply_decides",
     ),
+    **dict.fromkeys(
+        ("seriatim admin funds show", *shell_lines(BLOCK.findall(SECTIONS["security", "Reused names"])[0][1])),
+        "gateways/test_reused_names.py::test_one_command_enables_the_owners_that_a_restore_without_records_has_locked",
+    ),
     "seriatim doctor my-venue": (
         "tools/test_doctor.py::test_a_single_node_is_checked_before_its_start_and_while_it_runs"
     ),

@@ -8,6 +8,7 @@ from fastapi import APIRouter, Request, Response
 from pydantic import ValidationError
 
 from seriatim._common.log import Log
+from seriatim._transport.discovery import with_learned_members
 from seriatim._transport.state_query import look_up_symbol
 from seriatim.client import Client, administer
 from seriatim.engine import EventArray, EventKind, SetHalt, SetUserStatus, UserAction
@@ -104,7 +105,7 @@ class AdministrationRoutes:
 
     async def _execute(self, caller: KeyHolder, command: SetHalt | SetUserStatus) -> EventArray:
         def call() -> EventArray:
-            client = Client(self._venue.config, name=SESSION_NAME, on_behalf_of=caller.owner.user)
+            client = Client(with_learned_members(self._venue.config), name=SESSION_NAME, on_behalf_of=caller.owner.user)
             name_credentials(client, [caller.credential])
             with client:
                 return administer(client, command)

@@ -4,6 +4,7 @@ import os
 import time
 import weakref
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from typing import NamedTuple
 
 from seriatim._common.virtual import require_real_time
@@ -49,6 +50,14 @@ def addresses_of(config: ClientConfig) -> Addresses:
     return Addresses(
         settings.members, settings.recorders, is_cluster=settings.is_cluster, is_pending=_can_learn(config)
     )
+
+
+def with_learned_members(config: ClientConfig) -> ClientConfig:
+    """The settings for a further link of this process, whose configured members may all have left the cluster."""
+    config, known = config.current(), addresses_of(config)
+    if not known.is_cluster or {*known.members} <= {*config.ingress_channels}:
+        return config
+    return replace(config, ingress=IPC, members=tuple(known.members))
 
 
 def await_addresses(config: ClientConfig) -> Addresses:
