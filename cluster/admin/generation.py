@@ -32,6 +32,9 @@ class _NodeWithoutTimers(Node):
         self._native = self._build(replica)
         self._native.suspend_timers()
 
+    def _open_holders(self) -> None:
+        """Its users' keys are placeholders, so it binds nobody."""
+
 
 def replayed_instruments(journal: Path, key: bytes) -> tuple[State, tuple[InstrumentSettings, ...]]:
     """The state and the listed instruments at a journal's end. Raises the errors of `recover_replica`."""

@@ -9,7 +9,7 @@ from typing import Any
 from seriatim._common.log import Log
 from seriatim._reload.change import Change
 from seriatim.cluster.settings.commands import plan_command
-from seriatim.cluster.settings.sealing import Cipher, SealedSettings
+from seriatim.cluster.settings.sealing import FORMER_KEYS, Cipher, SealedSettings
 from seriatim.cluster.settings.store import SettingsStore, read_single_node, venue_store
 from seriatim.cluster.settings.table import Changes, Settings
 from seriatim.cluster.settings.users.entries import OPERATOR, C, entries_of, revocation, with_users
@@ -64,6 +64,8 @@ def inherit(journal: Path, sealed: SealedSettings, *, is_survivor: bool = False)
     else:
         entries = removals
         warning = missing_key_warning(journal, sealed)
+    if own_key := key or (is_survivor and fetched.key):  # the first key salts the log's digests of secrets
+        entries = {FORMER_KEYS: [own_key], **entries}
     with Meta(journal) as meta:
         is_superseded = meta.has_superseded_settings
     if is_superseded:

@@ -219,12 +219,15 @@ class Node(NodeLifecycle):
     def _is_running(self) -> bool:
         return self._native is not None
 
+    def _open_holders(self) -> Holders | None:
+        return Holders(self.config.journal.resolve())
+
     def _build(self, replica: Replica) -> NativeNode:
         retention = start_retention(self._stack, self.config, log)
         start_embedded_driver(self._stack, self.config)
         config = without_revoked(self.config, self._inherited)
         self._resources = NodeResources(self._stack, config, self._writer.meta.cluster_id, self._certificate)
-        self._holders = Holders(config.journal.resolve())
+        self._holders = self._open_holders()
         self._resources.native_config |= native_users(config, self._holders)
         set_moved = partial(self._set_intake_stopped, JournalMoved)
         self._watchdog = self._resources.watchdog(self._writer, set_moved, retention)

@@ -9,12 +9,13 @@ from pathlib import Path
 
 import pytest
 
-from seriatim import Client, ClientConfig, follow
+from seriatim import Client, ClientConfig, administer, follow
 from seriatim.auth.keys import read_key
 from seriatim.auth.users import read_credentials
 from seriatim.client import fetch_instruments
 from seriatim.cluster.settings.store import SettingsStore
 from seriatim.config import IPC, NodeConfig
+from seriatim.engine import Asset
 from seriatim.errors import ConfigError, FollowRefused, LogonRefused
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.sequencer.node import Node
@@ -113,6 +114,18 @@ def test_a_promoted_standby_has_all_users_without_a_file_even_after_a_second_rec
     assert "operator.key is outdated" in output_of("cluster", "recover", FILE)
     assert read_key("cluster/operator.key") == read_key(".new")
     output_of("cluster", "recover", FILE, "--from", 4)
+    assert valid_in_cluster(FILE) == CURRENT
+
+
+def test_a_recovery_locks_no_user_of_a_venue_with_assets():
+    output_of("cluster", "recover", FILE)
+    with closing(SupervisedCluster(FILE, SMALL_SEGMENTS)) as cluster:
+        (member := cluster.members[0]).start()
+        wait_for(lambda: SettingsStore(member.journal).read().revision)
+        with Client(ClientConfig(aeron_dir=member.aeron_dir, key_file=".new", timeout_s=TIMEOUT_S)) as operator:
+            administer(operator, Asset("USD", 0))
+    Path(f"{member.journal.resolve()}-holders.json").unlink()  # a standby has none
+    output_of("cluster", "recover", FILE, "--from", member.id)
     assert valid_in_cluster(FILE) == CURRENT
 
 

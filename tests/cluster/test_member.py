@@ -207,7 +207,11 @@ def test_a_member_that_was_rolled_back_stops_and_harms_nothing(stable_cluster: S
     member.stop()
     shutil.copytree(member.journal, tmp_path / "old")
     member.start()
-    wait_executed(member, trade(cluster, 1))
+    cluster.await_caught_up()
+    (other := followers(cluster)[1]).stop()  # so that the commits need this member's acknowledgements
+    trade(cluster, 1)
+    other.start()
+    cluster.await_caught_up()
     member.stop()
     shutil.rmtree(member.journal)
     (tmp_path / "old").rename(member.journal)

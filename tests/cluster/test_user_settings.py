@@ -238,7 +238,7 @@ def test_a_survivor_without_the_newest_key_keeps_the_users_that_it_has_fetched(h
     held.command("remove", "ann")
     rotated = Cipher("cd" * 32).seal_all(held.settings.entries, SealedSettings(5, {}, []))
     inherited = inherit(journal, SealedSettings(9, rotated, []), is_survivor=True)
-    assert inherited.entries == held.settings.entries
+    assert inherited.entries == held.settings.entries | {"sealing/former": [KEY]}
     assert "after seq 5" in inherited.warning
 
 

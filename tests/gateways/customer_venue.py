@@ -55,9 +55,9 @@ class CustomerVenue:
     def back_up(self) -> None:
         output_of("journal", "backup", self.folder / "journal", self.folder.parent / "backup")
 
-    def restore(self) -> None:
+    def restore(self, *options: str) -> None:
         self.stop()
-        output_of("journal", "restore", self.folder.parent / "backup", self.folder / "journal")
+        output_of("journal", "restore", self.folder.parent / "backup", self.folder / "journal", *options)
         self.start()
 
     def config_of(self, user: str, key_file: Path | None):

@@ -96,7 +96,7 @@ def test_a_restore_keeps_a_rotated_secret_and_locks_a_reused_name(tmp_path: Path
             succeed(venue, kind, "remove", name)
             venue.admin(kind, "add", name, tmp_path / name)
         succeed(venue, "operator-key", "rotate", tmp_path / "operator")
-        venue.restore()
+        venue.restore("--halt")
         assert [logs_on(venue, kind, it, tmp_path / it) for it in ("ROTATED", "EARLY", "LATE")] == [True, False, False]
 
 
