@@ -33,7 +33,8 @@ class CustomerVenue:
         self.folder, self.aeron_dir, self.ports, self._numbers = folder, aeron_dir, free_ports(4), count(1)
         names = "--http", "--fix", "--http-market-data", "--fix-market-data"
         self._options = [f"{name}=127.0.0.1:{port}" for name, port in zip(names, self.ports, strict=True)]
-        self._options += [f"--nodes={nodes}", *[f"--users={folder / 'users.toml'}"] * (has_keys and not venue_file)]
+        self._options += [f"--nodes={nodes}"] * (nodes > 1)
+        self._options += [f"--users={folder / 'users.toml'}"] * (has_keys and not venue_file)
         self._cluster = folder / "cluster.toml" if nodes > 1 else None
         self._key_file = folder / "operator.key" if has_keys else None
         folder.mkdir()

@@ -26,6 +26,8 @@ from seriatim.gateways.credentials.lister import ClientLister
 from seriatim.gateways.credentials.listing import ClientOwner
 from seriatim.gateways.http.keys import hash_of
 from seriatim.venue.supervisor.services import GatewayProcess
+from tests.cluster.hosts import Hosts
+from tests.command_line import output_of
 from tests.gateways.customer_crowd import processes
 from tests.gateways.customer_venue import BID, CustomerVenue, customer_venue, logs_on
 from tests.waiting import TIMEOUT_S, wait_for
@@ -98,6 +100,23 @@ def test_a_restore_keeps_a_rotated_secret_and_locks_a_reused_name(tmp_path: Path
         succeed(venue, "operator-key", "rotate", tmp_path / "operator")
         venue.restore("--halt")
         assert [logs_on(venue, kind, it, tmp_path / it) for it in ("ROTATED", "EARLY", "LATE")] == [True, False, False]
+
+
+@pytest.mark.parametrize("is_restored", [False, True])
+def test_every_credential_keeps_its_funds_when_a_node_becomes_a_cluster(tmp_path: Path, is_restored: bool):
+    with customer_venue(tmp_path, venue_file="[user]\n") as venue:
+        for kind, prefix in ("user", ""), ("fix-client", "fix:"), ("api-key", "key:"):
+            succeed(venue, kind, "add", "ANN", tmp_path / kind)
+            venue.operate(venue.deposit(f"{prefix}ANN"))
+        venue.back_up()
+        venue.stop()
+        if is_restored:
+            output_of("journal", "restore", tmp_path / "backup", venue.folder / "journal")
+        with Hosts(tmp_path) as hosts:
+            output_of("cluster", "create", venue.folder, "--host=127.0.0.1", *hosts.add().port_options())
+        venue.start()
+        assert totals(venue, tmp_path / "api-key") == ["100"]
+        assert all(logs_on(venue, kind, "ANN", tmp_path / kind) for kind in ("user", "fix-client"))
 
 
 def test_the_guides_steps_after_a_restore_give_every_lost_command_its_result(tmp_path: Path):
