@@ -86,7 +86,8 @@ def test_a_removal_counts_although_the_folder_moves_in_the_same_restart(tmp_path
 
 
 @pytest.mark.parametrize(("kind", "prefix"), [("user", ""), ("fix-client", "fix:")])
-def test_a_restore_keeps_a_rotated_secret_and_locks_a_reused_name(tmp_path: Path, kind: str, prefix: str):
+@pytest.mark.parametrize("options", [(), ("--halt",)])
+def test_a_restore_keeps_a_rotated_secret_and_locks_a_reused_name(tmp_path: Path, kind: str, prefix: str, options):
     with customer_venue(tmp_path) as venue:
         for name in "ROTATED", "EARLY", "LATE":
             if name == "LATE":
@@ -98,7 +99,7 @@ def test_a_restore_keeps_a_rotated_secret_and_locks_a_reused_name(tmp_path: Path
             succeed(venue, kind, "remove", name)
             venue.admin(kind, "add", name, tmp_path / name)
         succeed(venue, "operator-key", "rotate", tmp_path / "operator")
-        venue.restore("--halt")
+        venue.restore(*options)
         assert [logs_on(venue, kind, it, tmp_path / it) for it in ("ROTATED", "EARLY", "LATE")] == [True, False, False]
 
 
