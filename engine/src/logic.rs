@@ -122,6 +122,9 @@ pub const FEE_CURRENCY: u32 = 9;
 /// The log has customers with their keys, and the gateways' clients. A command that names no valid owner is rejected.
 pub const CUSTOMERS: u32 = 9;
 
+/// First version whose records get the session index of event log format 2, which older releases cannot read.
+pub const ROW_INDEX: u32 = 9;
+
 /// The schema version that introduced keys. From [`KEYS_ACROSS_SCHEMAS`] on, a keyed command is checksummed as if its
 /// header had this version. Senders put this version in the header if duplicates must also be detected under older
 /// logic versions.

@@ -81,13 +81,15 @@ class Committer(Closeable):
                 entries += self.initial_entries + session_entries(record.next_seq - 1, record.checkpoints)
                 entries += self.index_record(data, attribution)
                 self.initial_entries = []
-                self.uncommitted.append(UncommittedRecord(first_seq, record.index, record.size_bytes, entries))
+                self.uncommitted.append(
+                    UncommittedRecord(first_seq, record.index, record.size_bytes, entries, record.session_index)
+                )
 
     def append_all(self) -> None:
         """Pass the records up to the replica's position to the writer, on the thread that the writer belongs to."""
         self.collect()
         for record in self.uncommitted.records[self._appended :]:
-            self._writer._append_entries(record.first_seq, record.entries)
+            self._writer._append_entries(record.first_seq, record.entries, record.session_index)
             self._appended += 1
 
     def poll(self) -> bool:

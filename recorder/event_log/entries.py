@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from operator import itemgetter
 from pathlib import Path
 from typing import Protocol
 
@@ -57,6 +58,13 @@ class SegmentFile(Closeable):
         except (JournalDamaged, EventLogDamaged) as error:
             problem = error.detail if isinstance(error, JournalDamaged) else error
             raise EventLogDamaged(f"{problem} (in {self.environment.path})") from error
+
+    def commit(self, entries: list[Entry], size_bytes: int) -> None:
+        """Write entries and their checksums in one transaction. Raises `EventLogDamaged`, `lmdb.Error`, OSError."""
+        entries = sorted(entries, key=itemgetter(0))  # so that each page is visited once
+        entries += self.checksum_entries(entries)
+        with self.environment.writing(size_bytes) as transaction, transaction.cursor() as cursor:
+            cursor.putmulti(entries)
 
     def checksum_entries(self, entries: list[Entry]) -> list[Entry]:
         """For the writer, which needs no reader slot: see `DerivedSegment.prepare`. Raises `EventLogDamaged`."""

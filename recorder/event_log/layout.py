@@ -22,8 +22,10 @@ In a segment, one unnamed LMDB database holds the records and their indexes:
     'z' seq group                checksums of that seq's keys and index entries (see journal/io/src/derived.rs)
     '{' seq index                a chunk of the owners' statement entries, from that event on
     '|' seq                      the position of each owner's newest statement entry, as of that seq
+    '}' seq session event        a chunk of the session index of the commit that begins at that seq
 
-'t', 'u' and 'w' exist from logic version 6 on, which introduced event numbers.
+'t', 'u' and 'w' exist from logic version 6 on, which introduced event numbers. From logic version 9 on the log has
+format 2, in which 's' and 't' entries are anchors that lead to '}' entries.
 """
 
 import json
@@ -50,13 +52,15 @@ from seriatim.journal.format.layout import (
 from seriatim.journal.system.permissions import file_mode, open_new
 from seriatim.recorder.event_log.damage_report import report_damage
 
-FORMAT = 1
+FIRST_FORMAT, FORMAT = 1, 2
+"""A log has the first format until it gets an anchor, so that older releases can read it for as long as possible."""
 START_PREFIX = "start-"
 
 SEQ = struct.Struct(">Q")
+SEQ_MAX = 2**64 - 1
 RECORDS, SESSIONS, EVENTS, EVENTLESS, COMMANDS = b"r", b"s", b"t", b"u", b"w"
 ATTRIBUTIONS, CHECKPOINTS, VENUE_CHECKPOINTS, CHECKSUMS = b"v", b"x", b"y", b"z"
-STATEMENTS, STATEMENT_HEADS, LATER_KINDS = b"{", b"|", b"}"
+STATEMENTS, STATEMENT_HEADS, SESSION_CHUNKS, LATER_KINDS = b"{", b"|", b"}", b"~"
 """Earlier releases ignore the kinds after `CHECKSUMS`, as this one does those from `LATER_KINDS` on."""
 COMMAND = struct.Struct(">IQ")
 """The value of an `EVENTLESS` entry: session and command number."""
@@ -128,6 +132,16 @@ def entry_of(key: bytes, kind: bytes = SESSIONS) -> tuple[int, int] | None:
     return _SESSION_KEY.unpack(key)[1:] if key[:1] == kind else None
 
 
+def number_in(key: bytes) -> int:
+    """The command number or event number in an 's' or 't' key."""
+    return int.from_bytes(key[-SEQ.size :])
+
+
+def is_anchor(key: bytes, value: bytes) -> bool:
+    """True for an 's' or 't' entry of format 2."""
+    return key[:1] in (SESSIONS, EVENTS) and len(value) == SEQ.size + 1
+
+
 @dataclass(frozen=True, slots=True)
 class LogContents:
     """The files of an event log's directory, by kind. A journal's spares and `running` marker count as foreign."""
@@ -159,11 +173,16 @@ def is_other_kind(meta: dict[str, object], row: np.dtype) -> bool:
     return isinstance(columns, list) and set(map(str, columns)).isdisjoint(row.names or ())
 
 
-def describe(cluster_id: bytes, row: np.dtype = EVENT) -> dict[str, object]:
+def format_of(meta: dict[str, object] | None) -> int:
+    """The format that `log.json` names; the first one if it names none that this release knows."""
+    return FORMAT if meta is not None and meta.get("format") == FORMAT else FIRST_FORMAT
+
+
+def describe(cluster_id: bytes, row: np.dtype = EVENT, version: int = FIRST_FORMAT) -> dict[str, object]:
     """The content of `log.json` for a log of these rows, derived from the journal with this cluster id."""
     # "reserved" is an event row's last byte, which the dtype treats as padding.
     columns = [*(row.names or ()), *(("reserved",) if row == EVENT else ())]
-    return {"format": FORMAT, "cluster": cluster_id.hex(), "row_bytes": row.itemsize, "row": columns}
+    return {"format": version, "cluster": cluster_id.hex(), "row_bytes": row.itemsize, "row": columns}
 
 
 def row_bytes(folder: Path, default: int = EVENT.itemsize) -> int:
@@ -172,13 +191,13 @@ def row_bytes(folder: Path, default: int = EVENT.itemsize) -> int:
     return stored if isinstance(stored, int) else default
 
 
-def write_meta(folder: Path, cluster_id: bytes, row: np.dtype = EVENT) -> None:
+def write_meta(folder: Path, cluster_id: bytes, row: np.dtype = EVENT, version: int = FIRST_FORMAT) -> None:
     """Write `log.json` durably."""
     sync_parent(folder)
     unfinished, mode = unfinished_path(folder / META_NAME), file_mode(folder)
     with open(unfinished, "w", opener=open_new) as file:
         os.fchmod(file.fileno(), mode)
-        json.dump(describe(cluster_id, row), file)
+        json.dump(describe(cluster_id, row, version), file)
         file.flush()
         os.fsync(file.fileno())
     unfinished.rename(folder / META_NAME)
@@ -221,10 +240,10 @@ def has_damaged_meta(folder: Path, cluster_id: bytes, row: np.dtype) -> bool:
     """True if `log.json` differs from this log's in a single byte, other than by naming a later format. No other
     journal or release is that similar.
     """
-    meta, expected = read_meta(folder), json.dumps(describe(cluster_id, row))
-    if meta is None or meta.get("format", 0) not in (0, FORMAT):
+    meta = read_meta(folder)
+    if meta is None or meta.get("format", 0) not in (0, FIRST_FORMAT, FORMAT):
         return False
-    stored = json.dumps(meta, ensure_ascii=False)
+    stored, expected = json.dumps(meta, ensure_ascii=False), json.dumps(describe(cluster_id, row, format_of(meta)))
     return len(stored) == len(expected) and sum(map(str.__ne__, stored, expected)) == 1
 
 
@@ -246,6 +265,6 @@ def check_readable(folder: Path, row: np.dtype = EVENT, service: str = "recorder
         raise EventLogMismatch(f"there is no event log in {folder}; `seriatim recorder` creates one")
     if is_other_kind(meta, row):
         raise EventLogMismatch(f"{folder} holds a log of another kind; open it with the matching reader")
-    expected = describe(b"", row)
+    expected = describe(b"", row, format_of(meta))
     if any(meta.get(name) != expected[name] for name in ("format", "row_bytes", "row")):
         raise EventLogMismatch(f"the event log in {folder} is from another release; run this release's recorder on it")

@@ -13,6 +13,7 @@ from seriatim.recorder.event_log.examination import examine
 from seriatim.recorder.event_log.layout import (
     LogContents,
     describe,
+    format_of,
     has_damaged_meta,
     is_other_kind,
     read_meta,
@@ -57,7 +58,7 @@ def take_ownership(folder: Path, cluster_id: bytes, row: np.dtype = EVENT, *, ca
     for path in contents.unfinished:
         discard(path)
     meta = None if has_damaged_meta(folder, cluster_id, row) else read_meta(folder)
-    expected_meta = describe(cluster_id, row)
+    expected_meta = describe(cluster_id, row, format_of(meta))
     is_other_format = bool(contents.segments) and meta not in (None, expected_meta)
     if is_other_format and not can_remake:
         raise EventLogMismatch(

@@ -22,23 +22,22 @@ from seriatim.journal.format.layout import segment_path
 from seriatim.recorder.event_log.damage_report import report_damage
 from seriatim.recorder.event_log.entries import Entries, Entry, SegmentFile, scan_entries
 from seriatim.recorder.event_log.layout import (
-    COMMAND,
     RECORDS,
-    SEQ,
+    SEQ_MAX,
     attribution_key,
     check_readable,
     checksums_key,
     commands_key,
     event_key,
-    eventless_key,
+    number_in,
     record_key,
     segments,
     seq_of,
-    session_key,
 )
 from seriatim.recorder.event_log.record import NO_EVENTS, Events, Record, check_record
-from seriatim.recorder.event_log.session_commands import answered_commands, unseal
-from seriatim.recorder.event_log.session_events import SessionEventBatch, session_events
+from seriatim.recorder.event_log.session_commands import unseal
+from seriatim.recorder.event_log.session_events import SessionEventBatch
+from seriatim.recorder.event_log.session_index import eventless_commands, find_command, find_event, read_events
 from seriatim.recorder.event_log.tail import Tail
 
 OPEN_SEGMENTS_MAX = 8
@@ -47,9 +46,6 @@ READ_BATCH_BYTES = 256 << 10
 """Consecutive small records are merged into one read of up to this size."""
 COMMANDS_BATCH_BYTES = 2 << 20
 """A read with messages merges fewer records if their commands exceed this size."""
-INDEX_STEP_BYTES = 32 * SEQ.size
-"""Index entries are read in steps of this size, because their records may soon fill a batch."""
-SEQ_MAX = 2**64 - 1
 # Forces a periodic scan, because a directory's mtime can miss the second of two changes within one clock tick.
 _POLLS_PER_SCAN = 64
 
@@ -158,9 +154,11 @@ class EventLog(Closeable):
     def _committed_record_of(self, session: int, number: int) -> Record | None:
         self._scan()
         for segment in reversed(self._first_seqs):
-            entry = self._find_entry(segment, session_key(session, number))
-            if entry is not None:
-                return self._indexed_record(segment, entry[1])
+            first_seq = None
+            with contextlib.suppress(FileNotFoundError), self._reading(segment) as stored:  # truncated since the scan
+                first_seq = find_command(stored, session, number)
+            if first_seq is not None:
+                return self._indexed_record(segment, first_seq)
         return None
 
     def session_events(self, session: int, event: int, at_once_bytes: int = 0) -> SessionEventBatch | None:
@@ -175,20 +173,15 @@ class EventLog(Closeable):
         return batch
 
     def _committed_events(self, session: int, event: int, at_once_bytes: int) -> SessionEventBatch | None:
-        key = event_key(session, event)
         self._scan_if_changed()
-        with contextlib.suppress(FileNotFoundError):  # deleted since the last scan
-            for segment in self._segments_from_last_read(session, event):
-                entry = self._find_entry(segment, key)
-                batch = None if entry is None else self._session_events(segment, session, entry[0], at_once_bytes)
-                if batch is not None and event < batch.next_event:
-                    return batch
+        for segment in self._segments_from_last_read(session, event):
+            if (batch := self._session_events(segment, session, event, at_once_bytes)[1]) is not None:
+                return batch
         self._scan()
         for segment in reversed(self._first_seqs):
-            entry = self._find_entry(segment, key)
-            if entry is not None:
-                batch = self._session_events(segment, session, entry[0], at_once_bytes)
-                return batch if event < batch.next_event else None
+            has_begun, batch = self._session_events(segment, session, event, at_once_bytes)
+            if has_begun:
+                return batch
         if (first := self._first_event(session)) is not None:
             raise HistoryTruncated(
                 f"event {event} of session {session} was truncated; the log begins with {first}", first
@@ -205,25 +198,22 @@ class EventLog(Closeable):
         slot = bisect.bisect_left(self._first_seqs, segment)
         return self._first_seqs[slot:] if event >= first_event else self._first_seqs[slot::-1]
 
-    def _session_events(self, segment: int, session: int, first_event: int, batch_bytes: int) -> SessionEventBatch:
-        with self._reading(segment) as stored:
-            records = _session_records(stored, session, first_event, batch_bytes)
-            record = Record.decode(*records.values(), with_gaps=True)
-            eventless = _eventless(stored, record)
-            has_commands = stored.last(commands_key(record.first_seq), commands_key(record.next_seq - 1))
-            keys = [commands_key(seq) for seq in records if seq < record.next_seq] if has_commands else []
-            sealed = map(stored.last, keys, keys)
-            bodies = b"".join(unseal(entry[1]) for entry in sealed if entry is not None)
-        rows = session_events(record.events.rows, eventless, session)
-        self._last_reads[session] = first_event, segment
-        self._last_reads.move_to_end(session)
-        if len(self._last_reads) > LAST_READS_MAX:
-            self._last_reads.popitem(last=False)
-        return SessionEventBatch(first_event, record.epoch, rows, answered_commands(bodies, rows)[1])
+    def _session_events(
+        self, segment: int, session: int, event: int, batch_bytes: int
+    ) -> tuple[bool, SessionEventBatch | None]:
+        """True if a segment has the session's event or an earlier one, and the batch that holds the event."""
+        with contextlib.suppress(FileNotFoundError), self._reading(segment) as stored:  # truncated since the scan
+            if (entry := find_event(stored, session, event)) is not None:
+                self._last_reads[session] = number_in(entry[0]), segment
+                self._last_reads.move_to_end(session)
+                if len(self._last_reads) > LAST_READS_MAX:
+                    self._last_reads.popitem(last=False)
+                return True, read_events(stored, entry, session, event, batch_bytes)
+        return False, None
 
     def _commands(self, segment: int, record: Record) -> tuple[list[tuple[int, int, int]], bytes]:
         with self._reading(segment) as stored:
-            eventless = _eventless(stored, record)
+            eventless = eventless_commands(stored, record)
             sealed = _of_record(stored, commands_key, record)
             return eventless, b"".join(unseal(value) for _, value in sealed)
 
@@ -268,7 +258,7 @@ class EventLog(Closeable):
     def _first_event(self, session: int) -> int | None:
         """Number of a session's first event in the log."""
         found = self.first_entry(event_key(session, 0), event_key(session, SEQ_MAX))
-        return None if found is None else _number_in(found.key)
+        return None if found is None else number_in(found.key)
 
     def _indexed_record(self, segment: int, first_seq: int) -> Record:
         """The record that an index entry refers to."""
@@ -378,13 +368,6 @@ class EventLog(Closeable):
     def _last_record_of(self, segment: int) -> Record | None:
         with contextlib.suppress(FileNotFoundError):  # truncated since the scan
             return self._read_record(segment, SEQ_MAX)
-        return None
-
-    def _find_entry(self, segment: int, key: bytes) -> tuple[int, int] | None:
-        """A session's last index entry at or before `key`: its number, and its record's first seq."""
-        with contextlib.suppress(FileNotFoundError), self._reading(segment) as stored:  # truncated since the scan
-            if found := stored.last(key[: -SEQ.size], key):
-                return _number_in(found[0]), int.from_bytes(found[1])
         return None
 
     def _reading(self, segment: int) -> AbstractContextManager[Entries]:
@@ -503,11 +486,6 @@ def _last_number_in(record: Record | None, session: int) -> int:
     return int(rows["number"][rows["session"] == session].max(initial=0))
 
 
-def _number_in(key: bytes) -> int:
-    """The command number or event number in an index key."""
-    return int.from_bytes(key[-SEQ.size :])
-
-
 def _continues_at(stored: Entries, seq: int) -> bool:
     """True if a segment has a record or a checksum at or after `seq`. A lost write can leave only the checksum."""
     return any(stored.entries(key(seq), key(SEQ_MAX), 0) for key in (record_key, checksums_key))
@@ -516,28 +494,6 @@ def _continues_at(stored: Entries, seq: int) -> bool:
 def _of_record(stored: Entries, key: Callable[[int], bytes], record: Record) -> list[Entry]:
     """The entries of one kind that belong to a record's seqs."""
     return stored.entries(key(record.first_seq), key(record.next_seq - 1), sys.maxsize)
-
-
-def _session_records(stored: Entries, session: int, event: int, batch_bytes: int) -> dict[int, memoryview]:
-    """The records that hold a session's events from `event` on, up to `batch_bytes`, keyed by their first seq.
-    The index skips the records of other sessions, which are most of the log if the session is quiet.
-    """
-    records: dict[int, memoryview] = {}
-    for _, location in scan_entries(stored, event_key(session, event), event_key(session, SEQ_MAX), INDEX_STEP_BYTES):
-        found = stored.last(key := RECORDS + location, key)
-        if found is None or ((batch_bytes := batch_bytes - len(found[1])) < 0 and records):
-            break
-        records[int.from_bytes(location)] = memoryview(found[1])
-        if batch_bytes <= 0:
-            break
-    if not records:
-        raise EventLogDamaged(f"the record with event {event} of session {session} is missing")
-    return records
-
-
-def _eventless(stored: Entries, record: Record) -> list[tuple[int, int, int]]:
-    """Seq, session and number of a record's commands that no event refers to."""
-    return [(seq_of(key), *COMMAND.unpack(value)) for key, value in _of_record(stored, eventless_key, record)]
 
 
 def check_integer(name: str, value: SupportsIndex, minimum: int, maximum: int) -> int:

@@ -2,18 +2,27 @@
 
 import os
 from collections.abc import Iterator
-from itertools import islice
+from itertools import groupby, islice
 from pathlib import Path
 
 import lmdb
 
+from seriatim._core.session_index import IndexWriter
 from seriatim.journal.errors import JournalFailed
 from seriatim.journal.format.layout import segment_path, unfinished_path
 from seriatim.journal.storage.environment import create_environment
 from seriatim.journal.storage.meta_pages import used_bytes
 from seriatim.journal.storage.preallocation import adopt, discard
-from seriatim.recorder.event_log.entries import LAST_KEY, SegmentFile, scan_entries
-from seriatim.recorder.event_log.layout import RECORDS, record_key, row_bytes, seq_of_entry
+from seriatim.recorder.event_log.entries import LAST_KEY, Entries, Entry, SegmentFile, scan_entries
+from seriatim.recorder.event_log.layout import (
+    LATER_KINDS,
+    RECORDS,
+    SESSION_CHUNKS,
+    is_anchor,
+    record_key,
+    row_bytes,
+    seq_of_entry,
+)
 from seriatim.recorder.event_log.record import RecordHeader, check_record
 
 SEQ_END = 2**64 - 1
@@ -37,21 +46,39 @@ def copy_part(source: Path, target: Path, first_seq: int, end_seq: int) -> None:
     unfinished, size_bytes = unfinished_path(target), source.stat().st_size
     discard(unfinished)
     with SegmentFile(source) as file, file.reading() as stored:
-        entries = scan_entries(stored, b"", LAST_KEY)
-        _write(unfinished, 2 * size_bytes, (entry for entry in entries if first_seq <= seq_of_entry(*entry) < end_seq))
+        entries = (
+            (key, value)
+            for key, value in scan_entries(stored, b"", LAST_KEY)
+            if first_seq <= seq_of_entry(key, value) < end_seq
+            and not (key[:1] == SESSION_CHUNKS or is_anchor(key, value))
+        )
+        index = _session_index(stored, first_seq, end_seq)
+        _write(unfinished, 2 * size_bytes, entries, index)
     with unfinished.open("r+b") as file:
         file.truncate(max(size_bytes, used_bytes(unfinished)))  # sparse; a writer's map is as large as the file
         os.fsync(file.fileno())
     adopt(unfinished, target)
 
 
-def _write(path: Path, map_bytes: int, entries: Iterator[tuple[bytes, bytes]]) -> None:
+def _session_index(stored: Entries, first_seq: int, end_seq: int) -> list[Entry]:
+    """The chunks and anchors of a part. They cannot be copied, because it may begin or end within a commit."""
+    writer, index = IndexWriter(), []
+    for _, commit in groupby(scan_entries(stored, SESSION_CHUNKS, LATER_KINDS), lambda entry: seq_of_entry(*entry)):
+        index += writer.append_part([value for _, value in commit], (first_seq, end_seq))
+    return index
+
+
+def _write(path: Path, map_bytes: int, entries: Iterator[Entry], index: list[Entry]) -> None:
     try:
         handle = create_environment(path, map_bytes, sync=False)
         with handle:
             while batch := list(islice(entries, ENTRIES_PER_COMMIT)):
                 with handle.begin(write=True) as transaction:
                     transaction.cursor().putmulti(batch, append=True)
+        if index:
+            os.truncate(path, map_bytes)
+            with SegmentFile(path) as file:
+                file.commit(index, sum(len(value) for _, value in index))
     except lmdb.Error as error:
         discard(path)
         raise JournalFailed(f"cannot write {path}: {error}; check the disk and its free space") from error

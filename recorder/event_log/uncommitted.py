@@ -5,8 +5,12 @@ from contextlib import AbstractContextManager, nullcontext
 from pathlib import Path
 from typing import NamedTuple
 
+from seriatim._core.session_index import RecordIndex
 from seriatim.recorder.event_log.entries import Entries, Entry
+from seriatim.recorder.event_log.layout import EVENTS, SEQ, SESSIONS, session_key
 from seriatim.recorder.event_log.reader import CommittedLog
+
+_PREFIX_BYTES = len(session_key(0, 0)) - SEQ.size
 
 
 class UncommittedRecord(NamedTuple):
@@ -17,6 +21,7 @@ class UncommittedRecord(NamedTuple):
     """The index of its last block."""
     backlog_bytes: int
     entries: list[Entry]
+    session_index: RecordIndex | None
 
 
 class UncommittedSegment:
@@ -27,6 +32,7 @@ class UncommittedSegment:
         self._keys: list[bytes] = []
         self._values: dict[bytes, bytes] = {}
         self._indexed = 0
+        self._indexed_by_prefix: dict[bytes, int] = {}
 
     def append(self, record: UncommittedRecord) -> None:
         """Add the next record."""
@@ -36,7 +42,7 @@ class UncommittedSegment:
         """Remove and return the oldest records, after their commit."""
         removed = self.records[:count]
         del self.records[:count]
-        self._keys, self._values, self._indexed = [], {}, 0
+        self._keys, self._values, self._indexed, self._indexed_by_prefix = [], {}, 0, {}
         return removed
 
     def entries(self, first: bytes, last: bytes, bytes_max: int) -> list[Entry]:
@@ -55,7 +61,17 @@ class UncommittedSegment:
         return (key := self._keys[slots[-1]], self._values[key]) if slots else None
 
     def _slots(self, first: bytes, last: bytes) -> range:
+        if first[:1] in (SESSIONS, EVENTS):
+            self._index_session(first[:_PREFIX_BYTES])
         return range(bisect.bisect_left(self._keys, first), bisect.bisect_right(self._keys, last))
+
+    def _index_session(self, prefix: bytes) -> None:
+        """Add the entries of format 1 for one kind of key and one session, because only a commit has anchors."""
+        for record in self.records[self._indexed_by_prefix.get(prefix, 0) : self._indexed]:
+            if record.session_index is not None and (entry := record.session_index.record_entry(prefix)) is not None:
+                bisect.insort(self._keys, entry[0])
+                self._values[entry[0]] = entry[1]
+        self._indexed_by_prefix[prefix] = self._indexed
 
     def indexed(self) -> Entries:
         """All entries. They are indexed only now, because most are committed without being read."""

@@ -9,6 +9,7 @@ import os
 from collections.abc import Callable, Iterable
 from operator import itemgetter
 from pathlib import Path
+from threading import Lock
 
 import lmdb
 import numpy as np
@@ -16,6 +17,7 @@ import numpy as np
 from seriatim._aliases import with_member_aliases
 from seriatim._common.atomic_files import sync_folder
 from seriatim._common.closeable import Closeable
+from seriatim._core.session_index import IndexWriter, RecordIndex
 from seriatim.engine import EVENT
 from seriatim.journal.errors import (
     EventLogDamaged,
@@ -35,12 +37,14 @@ from seriatim.journal.system.write_back import write_back
 from seriatim.recorder.event_log.entries import SegmentFile
 from seriatim.recorder.event_log.layout import (
     COMMAND,
+    FORMAT,
     SEQ,
     attribution_key,
     commands_key,
     describe,
     event_key,
     eventless_key,
+    format_of,
     read_meta,
     record_key,
     segments,
@@ -99,6 +103,9 @@ class EventLogWriter(Closeable):
         self._segment: SegmentFile | None = None
         self._open_file: tuple[Path, tuple[int, int]] | None = None
         self._pending: list[tuple[int, list[tuple[bytes, bytes]]]] = []
+        self._pending_indexes: list[RecordIndex] = []
+        self._index_writer = IndexWriter()
+        self._meta_lock = Lock()
         self.pending_bytes = 0
         self.segment_checkpoints: Callable[[], list[tuple[bytes, bytes]]] = list
         """Returns the entries that every segment gets with its first commit, as of the last record appended. It may
@@ -118,6 +125,7 @@ class EventLogWriter(Closeable):
         try:
             self.emptied = take_ownership(self.folder, cluster_id, row, can_remake=can_remake)
             """True if a log in another release's format was set aside."""
+            self._format = format_of(read_meta(self.folder))
         except BaseException:
             self._lock.close()
             raise
@@ -165,9 +173,14 @@ class EventLogWriter(Closeable):
         entries = record_entries(first_seq, record, sessions, told, answered, commands=kept, attribution=attribution)
         self._append_entries(first_seq, [(bytes(key), bytes(value)) for key, value in (*entries, *checkpoints)])
 
-    def _append_entries(self, first_seq: int, entries: list[tuple[bytes, bytes]]) -> None:
+    def _append_entries(
+        self, first_seq: int, entries: list[tuple[bytes, bytes]], index: RecordIndex | None = None
+    ) -> None:
         self._pending.append((first_seq, entries))
         self.pending_bytes += sum(map(len, map(itemgetter(1), entries)))
+        if index is not None:
+            self._pending_indexes.append(index)
+            self.pending_bytes += index.size_bytes
 
     def commit(self) -> None:
         """Write the pending records in one transaction.
@@ -178,6 +191,7 @@ class EventLogWriter(Closeable):
         if self._pending:
             self._commit(attempts_left=COMMIT_ATTEMPTS)
             self._pending.clear()
+            self._pending_indexes.clear()
             self._checkpoints = []
             self.pending_bytes = 0
 
@@ -225,9 +239,11 @@ class EventLogWriter(Closeable):
     def _write(self) -> None:
         assert self._segment is not None
         entries = [entry for _, entries in self._pending for entry in entries] + self._checkpoints
-        entries += self._segment.checksum_entries(entries)
-        with self._segment.environment.writing(self._needed_bytes) as transaction, transaction.cursor() as cursor:
-            cursor.putmulti(entries)
+        if self._pending_indexes and self._format < FORMAT:
+            with self._meta_lock:
+                write_meta(self.folder, *self._identity, FORMAT)
+                self._format = FORMAT
+        self._segment.commit(entries + self._index_writer.append(self._pending_indexes), self._needed_bytes)
 
     def enter(self) -> None:
         """Open the last segment for writing, so `check_location` detects a move. Raises `JournalError`, OSError."""
@@ -247,7 +263,7 @@ class EventLogWriter(Closeable):
     def _open_segment(self, path: Path) -> None:
         with SegmentFile(path) as file, file.reading() as stored:
             stored.check_allocation()
-        self._segment = SegmentFile(path)
+        self._segment, self._index_writer = SegmentFile(path), IndexWriter()
         self._open_file = path, self._segment.environment.key
 
     def _continue_at(self, seq: int) -> None:
@@ -257,8 +273,9 @@ class EventLogWriter(Closeable):
 
     def _restore_meta(self) -> None:
         """Rewrite `log.json` if it is damaged. Any thread may call this."""
-        if read_meta(self.folder) != describe(*self._identity):
-            write_meta(self.folder, *self._identity)
+        with self._meta_lock:
+            if read_meta(self.folder) != describe(*self._identity, self._format):
+                write_meta(self.folder, *self._identity, self._format)
 
     def _start_segment(self) -> None:
         """Start a segment at the first pending record, large enough for all of them."""

@@ -15,10 +15,8 @@ from seriatim.sequencer.replica import Replica
 
 COMMAND_BYTES_MAX = 256 << 10
 """Maximum size of the commands in one message, so that commands and events together fit Aeron's message limit."""
-BYTES_PER_EVENT = 16 << 10
-"""Bytes of the log to read ahead per remaining event of a request. Most sessions miss only a few events, and a full
-batch costs ten times as much as one record.
-"""
+BYTES_PER_EVENT = 1 << 10
+"""Bytes to read ahead per remaining event of a request, because most sessions miss only a few events."""
 
 
 class SessionResponse(Response):

@@ -15,4 +15,5 @@ pub mod lineages;
 pub mod order_encoding;
 mod order_table;
 mod session;
+pub mod session_index;
 pub mod statements;

@@ -16,7 +16,7 @@ from seriatim.journal.storage.lock import WriterLock
 from seriatim.journal.storage.meta_pages import used_bytes
 from seriatim.journal.storage.preallocation import adopt
 from seriatim.journal.system.permissions import make_folder, open_new
-from seriatim.recorder.event_log.layout import segments
+from seriatim.recorder.event_log.layout import format_of, read_meta, segments, write_meta
 from seriatim.recorder.event_log.ownership import check_ownership, take_ownership
 from seriatim.recorder.event_log.quarantine import set_aside
 from seriatim.recorder.event_log.segment_file import record_header
@@ -56,6 +56,8 @@ def archive_segment(folder: Path, first_seq: int, archive: Path, cluster_id: byt
     check_ownership(archive, cluster_id, row)  # first, so as not to leave a lock file in a foreign directory
     with closing(WriterLock(archive)):
         take_ownership(archive, cluster_id, row)
+        if (version := format_of(read_meta(folder))) > format_of(read_meta(archive)):
+            write_meta(archive, cluster_id, row, version)
         is_archived = first_seq in segments(archive)
         if not is_archived or record_header(archive, first_seq) != record_header(folder, first_seq):
             set_aside(archive, first_seq)

@@ -5,9 +5,11 @@
 //! otherwise hide its entry from the lookup.
 
 use crate::pages::cursor::{CachedTree, Node};
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry::{Occupied, Vacant};
 use std::io;
+use std::ops::Range;
 
 /// A key and its value.
 pub type Entry = (Vec<u8>, Vec<u8>);
@@ -16,11 +18,14 @@ const RECORD: u8 = b'r';
 const CHECKSUMS: u8 = b'z';
 const STATEMENTS: u8 = b'{';
 const STATEMENT_HEADS: u8 = b'|';
+const SESSION_CHUNKS: u8 = b'}';
 const SEQ_BYTES: usize = size_of::<u64>();
 /// The part of a value that its checksum entry covers. In a record, it ends with the first seq.
 const HEAD_BYTES: usize = 24;
 /// A seq's checksums are grouped by session, so that a lookup reads few of them.
 const SESSIONS_PER_GROUP: u32 = 64;
+/// Parts of a value with at most this gap are read together: copying the gap costs less than a system call.
+const GAP_BYTES_MAX: usize = 2_048;
 
 /// One commit of a segment of an event log or a public log.
 pub struct DerivedSegment<'a>(pub CachedTree<'a>);
@@ -53,6 +58,19 @@ impl DerivedSegment<'_> {
             _ => self.checked(cursor.back()?)?,
         };
         node.filter(|node| node.key() >= first).map(|node| self.copy(&node)).transpose()
+    }
+
+    /// Appends ascending parts of a value to `out`. They count from `offset`, and the caller verifies them.
+    pub fn read_parts(&self, key: &[u8], offset: usize, parts: &[Range<usize>], out: &mut Vec<u8>) -> io::Result<()> {
+        let end = offset + parts.last().map_or(0, |part| part.end);
+        let node = self.0.seek(key)?.forward()?.filter(|node| node.key() == key && end <= node.value().size_bytes());
+        let node = node.ok_or_else(|| io::Error::other("a record that the index names is missing"))?;
+        for parts in parts.chunk_by(|part, next| next.start <= part.end + GAP_BYTES_MAX) {
+            let (start, end) = (parts[0].start, parts[parts.len() - 1].end);
+            let bytes = self.0.tree.part(node.value(), offset + start..offset + end)?;
+            parts.iter().for_each(|part| out.extend_from_slice(&bytes[part.start - start..part.end - start]));
+        }
+        Ok(())
     }
 
     /// Checks that LMDB can safely write to the file.
@@ -88,6 +106,10 @@ impl DerivedSegment<'_> {
         Ok((node.key().to_vec(), self.0.tree.copy(node.value())?))
     }
 
+    fn head<'n>(&self, node: &'n Node) -> io::Result<Cow<'n, [u8]>> {
+        self.0.tree.part(node.value(), 0..node.value().size_bytes().min(HEAD_BYTES))
+    }
+
     fn checked(&self, node: Option<Node>) -> io::Result<Option<Node>> {
         match node {
             Some(node) if !self.is_valid(&node)? => {
@@ -103,11 +125,12 @@ impl DerivedSegment<'_> {
     }
 
     fn is_valid(&self, node: &Node) -> io::Result<bool> {
-        let (key, head) = (node.key(), self.0.tree.head(node.value(), HEAD_BYTES)?);
+        let (key, head) = (node.key(), self.head(node)?);
         let Some((seq, _)) = subject(key, &head) else {
             // Higher kinds are left to later releases, unless one of the last entries has a damaged first byte.
             let was = |kind: u8| self.has_checksum(&[&[kind], &key[1..]].concat(), &head);
-            return Ok(key.first() > Some(&STATEMENT_HEADS) && !was(STATEMENTS)? && !was(STATEMENT_HEADS)?);
+            let is_later = key.first() > Some(&SESSION_CHUNKS);
+            return Ok(is_later && !was(STATEMENTS)? && !was(STATEMENT_HEADS)? && !was(SESSION_CHUNKS)?);
         };
         Ok(match key[0] {
             RECORD => head.ends_with(&u64::from_be_bytes(seq).to_le_bytes()),
@@ -135,7 +158,7 @@ impl DerivedSegment<'_> {
         let mut cursor = self.0.seek(&key)?;
         let record = cursor.back()?.map_or_else(|| cursor.forward(), |node| Ok(Some(node)))?;
         let Some(record) = record else { return Ok(false) };
-        Ok(!self.has_checksum(record.key(), &self.0.tree.head(record.value(), HEAD_BYTES)?)?)
+        Ok(!self.has_checksum(record.key(), &self.head(&record)?)?)
     }
 }
 
@@ -143,9 +166,10 @@ impl DerivedSegment<'_> {
 fn subject(key: &[u8], value: &[u8]) -> Option<([u8; SEQ_BYTES], u32)> {
     let (kind, rest) = key.split_first()?;
     match (*kind, rest.len()) {
-        (RECORD | b'u' | b'v' | b'w' | b'y' | STATEMENT_HEADS, 8) | (CHECKSUMS, 9) | (STATEMENTS, 12) => {
-            Some((*rest.first_chunk()?, 0))
-        }
+        (RECORD | b'u' | b'v' | b'w' | b'y' | STATEMENT_HEADS, 8)
+        | (CHECKSUMS, 9)
+        | (STATEMENTS, 12)
+        | (SESSION_CHUNKS, 20) => Some((*rest.first_chunk()?, 0)),
         (b's' | b't' | b'x', 12) => Some((*value.first_chunk()?, u32::from_be_bytes(*rest.first_chunk()?))),
         _ => None,
     }

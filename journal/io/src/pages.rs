@@ -189,14 +189,13 @@ impl<'a> Tree<'a> {
         Ok(u32_at(&header, 12) as u64)
     }
 
-    /// Returns the first `bytes_max` of a value, which must be less than a page.
-    pub(crate) fn head<'v>(&self, value: Value<'v>, bytes_max: usize) -> io::Result<Cow<'v, [u8]>> {
-        let length = value.size_bytes().min(bytes_max);
+    /// Returns a part of a value, which must lie within it.
+    pub(crate) fn part<'v>(&self, value: Value<'v>, part: Range<usize>) -> io::Result<Cow<'v, [u8]>> {
         match value {
-            Value::Inline(bytes) => Ok(bytes[..length].into()),
+            Value::Inline(bytes) => Ok(bytes[part].into()),
             Value::Overflow(number, _) => {
-                let mut bytes = vec![0; length];
-                self.read(number, PAGE_HEADER_BYTES, &mut bytes)?;
+                let mut bytes = vec![0; part.len()];
+                self.read(number, PAGE_HEADER_BYTES + part.start, &mut bytes)?;
                 Ok(bytes.into())
             }
         }

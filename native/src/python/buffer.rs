@@ -99,6 +99,12 @@ pub fn slice_bytes<T: Plain>(rows: &[T]) -> &[u8] {
     unsafe { std::slice::from_raw_parts(rows.as_ptr().cast(), size_of_val(rows)) }
 }
 
+/// Copies whole rows out of bytes of any alignment.
+pub fn rows_of<T: Plain>(bytes: &[u8]) -> Vec<T> {
+    // SAFETY: each chunk has the size of a `T`, and any bytes are a valid one.
+    bytes.chunks_exact(size_of::<T>()).map(|row| unsafe { row.as_ptr().cast::<T>().read_unaligned() }).collect()
+}
+
 /// Allocates a `bytearray` without clearing it, for a caller that exposes only the bytes that it has written.
 pub fn uncleared_bytes(py: Python<'_>, length: usize) -> PyResult<Bound<'_, PyAny>> {
     let length = length.try_into()?;

@@ -35,6 +35,7 @@ mod recording;
 mod replica;
 mod route;
 mod seal;
+mod session_index;
 mod settings;
 mod simulator;
 mod statements;
@@ -105,6 +106,8 @@ mod seriatim_core {
     use super::route::route;
     #[pymodule_export]
     use super::seal::seal;
+    #[pymodule_export]
+    use super::session_index::session_index;
     #[pymodule_export]
     use super::settings::settings;
     #[pymodule_export]

@@ -106,7 +106,7 @@ pub struct DerivedSegmentHandle {
 }
 
 impl DerivedSegmentHandle {
-    fn read<T: Send>(
+    pub fn read<T: Send>(
         &self,
         py: Python<'_>,
         read: impl FnOnce(DerivedSegment<'_>) -> io::Result<T> + Send,

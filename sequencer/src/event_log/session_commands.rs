@@ -6,6 +6,7 @@ use crate::log::frame::SequencedFrame;
 use crate::session::table::Sessions;
 use engine::rows::EventRow;
 use messages::publish_codec;
+use std::ops::Range;
 
 /// Start of the name of a service's session.
 pub const SERVICE_PREFIX: &str = "service:";
@@ -68,6 +69,14 @@ pub fn commands_of_events(records: &[u8], rows: &[EventRow], out: &mut [u8]) -> 
 /// Iterates over the seq and body of each command in `records`.
 pub fn bodies(records: &[u8]) -> impl Iterator<Item = (u64, &[u8])> {
     Commands(records).map(|(seq, record)| (seq, body_of(record)))
+}
+
+/// Iterates over the seq of each command, and the position of its record in `records`.
+pub fn spans(records: &[u8]) -> impl Iterator<Item = (u64, Range<usize>)> {
+    Commands(records).scan(0, |end, (seq, record)| {
+        *end += record.len();
+        Some((seq, *end - record.len()..*end))
+    })
 }
 
 /// A stored bus command.

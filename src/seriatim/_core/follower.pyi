@@ -9,6 +9,7 @@ from seriatim._core.ledger import Ledger
 from seriatim._core.marketdata import Market
 from seriatim._core.recording import Recording
 from seriatim._core.replica import Replica
+from seriatim._core.session_index import RecordIndex
 from seriatim._core.tls import Tunnel
 from seriatim._core.waiter import Waiter
 
@@ -61,6 +62,8 @@ class SealedRecord:
     data: bytes
     sessions: list[tuple[int, int]]
     first_events: list[tuple[int, int]]
+    session_index: RecordIndex | None
+    """Replaces `sessions` and `first_events` in event log format 2."""
     eventless: list[tuple[int, int, int]]
     gateway_commands: bytes
     attribution: bytes

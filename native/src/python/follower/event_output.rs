@@ -7,7 +7,9 @@ use crate::python::call::{detached, lock};
 use crate::python::ledger::{FixLedger, LedgerHandle};
 use crate::python::recording::RecordingHandle;
 use crate::python::replica::{ReplicaHandle, last_event};
+use crate::python::session_index::RecordIndexHandle;
 use crate::sequencer::recording::Recording;
+use engine::logic::ROW_INDEX;
 use engine::rows::EventRow;
 use journal_io::broadcast::Transmitter;
 use pyo3::prelude::*;
@@ -114,14 +116,20 @@ impl EventRun<'_> {
         let Some(span) = self.state.records.open.take() else { return };
         let open = take(&mut self.recording.output);
         let mut record = SealedRecord {
-            sessions: open.sessions,
-            first_events: open.first_events,
             eventless: open.eventless,
             gateway_commands: open.gateway_commands,
             attribution: open.attribution,
             checkpoints: self.ledger.take_checkpoints(false),
             ..SealedRecord::default()
         };
+        if span.logic_version >= ROW_INDEX {
+            let (rows, eventless, commands) = (&open.events, &record.eventless, &record.gateway_commands);
+            let (seqs, content) =
+                (span.first_seq..span.next_seq, Record { rows, eventless, commands, epoch: span.epoch });
+            record.session_index = Some(RecordIndexHandle::of(seqs, content, open.first_events));
+        } else {
+            (record.sessions, record.first_events) = (open.sessions, open.first_events);
+        }
         span.encode(slice_bytes(&open.events), size_of::<EventRow>(), 0, &open.terms, &mut record.data);
         self.recording.begin_record(open.events);
         self.state.records.push(span, record, self.backlog);

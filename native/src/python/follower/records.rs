@@ -3,6 +3,7 @@
 
 use crate::engine::instruments::InstrumentRow;
 use crate::python::buffer::slice_bytes;
+use crate::python::session_index::RecordIndexHandle;
 use crate::python::waiter::Waiter;
 use aeron_io::wakeup_fd::WakeupFd;
 use messages::{event_record_codec, message_header_codec};
@@ -14,7 +15,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 const HEADER_BYTES: usize = message_header_codec::ENCODED_LENGTH + event_record_codec::SBE_BLOCK_LENGTH as usize;
 const CRC_OFFSET: usize = HEADER_BYTES - size_of::<u32>();
 /// A record is sealed once it covers this many bytes of blocks, or has this many bytes of rows. Smaller records need
-/// more index entries, and larger ones slow down the search for one session's events.
+/// more index entries, and larger ones slow down the lookup of one command.
 const RECORD_BLOCK_BYTES: usize = 48 << 10;
 const RECORD_ROW_BYTES: usize = 256 << 10;
 
@@ -25,6 +26,7 @@ pub struct Span {
     pub first_seq: u64,
     pub next_seq: u64,
     pub epoch: u32,
+    pub logic_version: u32,
     time_ns: i64,
     state_hash: u64,
     block_bytes: usize,
@@ -35,7 +37,9 @@ impl Span {
     pub fn of(replica: &Replica, first_seq: u64, block_bytes: usize) -> Option<Self> {
         let (position, index, state_hash) = (replica.position(), replica.log_position().index, replica.state_hash());
         let (next_seq, epoch, time_ns) = (position.seq + 1, position.epoch, position.time_ns);
-        (next_seq > first_seq).then_some(Self { index, first_seq, next_seq, epoch, time_ns, state_hash, block_bytes })
+        let logic_version = replica.logic_version();
+        let span = Self { index, first_seq, next_seq, epoch, logic_version, time_ns, state_hash, block_bytes };
+        (next_seq > first_seq).then_some(span)
     }
 
     /// Returns the span of an excerpt that begins at `first_seq`. It does not disclose the state hash.
@@ -71,6 +75,7 @@ pub struct SealedRecord {
     pub data: Vec<u8>,
     pub sessions: Vec<(u32, u64)>,
     pub first_events: Vec<(u32, u64)>,
+    pub session_index: Option<RecordIndexHandle>,
     pub eventless: Vec<(u64, u32, u64)>,
     pub gateway_commands: Vec<u8>,
     pub attribution: Vec<u8>,

@@ -1,0 +1,123 @@
+//! `seriatim._core.session_index`: writes and reads the event log's session index.
+
+use super::buffer::{Buffer, row_bytes, rows_of, slice_bytes};
+use super::journal::file_call;
+use super::pages::DerivedSegmentHandle;
+use engine::rows::EventRow;
+use journal_io::derived::DerivedSegment;
+use pyo3::prelude::*;
+use pyo3::types::PyByteArray;
+use recorder::ledger::Record;
+use recorder::session_index::{Anchor, Entry, IndexWriter, RecordIndex, Segment};
+use sequencer::event_log::session_events::{IndirectResponse, session_events};
+use std::io;
+use std::ops::Range;
+use std::sync::Arc;
+
+#[derive(Clone)]
+#[pyclass(frozen, name = "RecordIndex", module = "seriatim._core.session_index")]
+pub struct RecordIndexHandle(pub Arc<RecordIndex>);
+
+impl RecordIndexHandle {
+    pub fn of(seqs: Range<u64>, record: Record, first_events: Vec<(u32, u64)>) -> Self {
+        Self(Arc::new(RecordIndex::new(seqs, record, slice_bytes(record.rows), first_events)))
+    }
+}
+
+#[pymethods]
+impl RecordIndexHandle {
+    #[new]
+    fn new(
+        seqs: (u64, u64),
+        epoch: u32,
+        rows: Buffer<'_, EventRow>,
+        first_events: Vec<(u32, u64)>,
+        eventless: Vec<(u64, u32, u64)>,
+        commands: &[u8],
+    ) -> Self {
+        Self::of(seqs.0..seqs.1, Record { rows: &rows, eventless: &eventless, commands, epoch }, first_events)
+    }
+
+    #[getter]
+    fn size_bytes(&self) -> usize {
+        self.0.size_bytes()
+    }
+
+    fn record_entry(&self, key: &[u8]) -> Option<Entry> {
+        self.0.record_entry(key)
+    }
+}
+
+#[pyclass(name = "IndexWriter", module = "seriatim._core.session_index")]
+pub struct IndexWriterHandle(IndexWriter);
+
+#[pymethods]
+impl IndexWriterHandle {
+    #[new]
+    fn new() -> Self {
+        Self(IndexWriter::default())
+    }
+
+    fn append(&mut self, py: Python<'_>, records: Vec<Py<RecordIndexHandle>>) -> PyResult<Vec<Entry>> {
+        file_call(py, || Ok(self.0.append(&Vec::from_iter(records.iter().map(|record| &*record.get().0)))))
+    }
+
+    fn append_part(&mut self, py: Python<'_>, chunks: Vec<Vec<u8>>, seqs: (u64, u64)) -> PyResult<Vec<Entry>> {
+        file_call(py, || self.0.append_part(&chunks, seqs.0..seqs.1))
+    }
+}
+
+struct Stored<'a>(DerivedSegment<'a>);
+
+impl Segment for Stored<'_> {
+    fn first(&self, first: &[u8], last: &[u8]) -> io::Result<Option<Entry>> {
+        Ok(self.0.entries(first, last, 0)?.pop())
+    }
+
+    fn read_parts(&self, key: &[u8], offset: usize, parts: &[Range<usize>], out: &mut Vec<u8>) -> io::Result<()> {
+        self.0.read_parts(key, offset, parts, out)
+    }
+}
+
+/// The fields of a `SessionEventBatch`.
+type Batch<'py> = (u64, u32, Bound<'py, PyByteArray>, Vec<u8>);
+
+#[pymodule(submodule)]
+pub mod session_index {
+    use super::*;
+
+    #[pymodule_export]
+    use super::{IndexWriterHandle, RecordIndexHandle};
+
+    #[pyfunction]
+    fn read_events<'py>(
+        py: Python<'py>,
+        segment: &DerivedSegmentHandle,
+        session: u32,
+        anchor: [u8; 9],
+        event: u64,
+        bytes_max: usize,
+    ) -> PyResult<Option<Batch<'py>>> {
+        let found =
+            segment.read(py, |segment| Anchor::new(session, anchor).read(&Stored(segment), event, bytes_max))?;
+        Ok(found.map(|found| {
+            let (rows, mut events) = (rows_of::<EventRow>(&found.rows), Vec::new());
+            let response =
+                |(row, number): (usize, u64)| IndirectResponse { seq: rows[row].seq, number, session, reserved: 0 };
+            let indirect = Vec::from_iter(found.indirect.into_iter().map(response));
+            session_events(&rows, &indirect, session, |event| events.push(event));
+            (found.events.start, found.epoch, row_bytes(py, &events), found.commands)
+        }))
+    }
+
+    #[pyfunction]
+    fn record_of_command(
+        py: Python<'_>,
+        segment: &DerivedSegmentHandle,
+        session: u32,
+        anchor: [u8; 9],
+        number: u64,
+    ) -> PyResult<u64> {
+        segment.read(py, |segment| Anchor::new(session, anchor).record_of_command(&Stored(segment), number))
+    }
+}

@@ -1,0 +1,28 @@
+//! The session index of event log format 2. See `docs/internals/event-log-format.md`.
+//!
+//! A *run* names one session's rows in one record. Each commit appends its runs, sorted by session, in *chunks* of
+//! about a page. An *anchor* leads from a session's event or command number to a commit, from which a reader searches a
+//! bounded window. Only anchors are inserted in the middle of the tree, and a session needs few of them.
+
+mod chunk;
+mod reader;
+mod run;
+mod writer;
+
+pub use reader::{Anchor, Segment, SessionRows};
+pub use run::RecordIndex;
+pub use writer::IndexWriter;
+
+/// A key and its value.
+pub type Entry = (Vec<u8>, Vec<u8>);
+
+/// The first byte of each kind of key.
+const RECORDS: u8 = b'r';
+const BY_COMMAND: u8 = b's';
+const BY_EVENT: u8 = b't';
+const COMMANDS: u8 = b'w';
+const CHUNKS: u8 = b'}';
+
+fn session_key(kind: u8, session: u32, number: u64) -> Vec<u8> {
+    [&[kind][..], &session.to_be_bytes(), &number.to_be_bytes()].concat()
+}
