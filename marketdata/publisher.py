@@ -189,7 +189,11 @@ class Publisher(LogBuilder[Feed]):
     def _record_blocks(self) -> bool:
         if self._host is not None and self._host._is_running and self._is_running:
             is_blocked = self._committer.is_blocked or self._host._committer.is_blocked
+            if is_blocked:
+                self.snapshots.stop_sharing()
             self._follower = self._sharing.separate() if is_blocked else self._sharing.join(self._host._follower)
+            if self._sharing.is_joined:
+                self.snapshots.share_with(self._host.snapshots, self._market)
         return not self._sharing.is_joined and super()._record_blocks()
 
     @property
@@ -197,6 +201,7 @@ class Publisher(LogBuilder[Feed]):
         return not self._sharing.is_joined and super()._reads_journal
 
     def _stop_following(self) -> None:
+        self.snapshots.stop_sharing()
         self._sharing.stop()
 
     def _begin_serving(self, cluster_id: bytes) -> None:

@@ -99,6 +99,10 @@ class MarketReplica(Replica):
         """Serialize the state after the last block."""
         return self._market.save(self._native, cluster_id)
 
+    @property
+    def _attachment(self) -> core.Market:
+        return self._market
+
     def apply_with_packets(self, block: bytes | memoryview) -> Packets:
         """Execute the next block of the log, or several consecutive ones, and return their public packets. Raises the
         same errors as `apply`.

@@ -4,6 +4,7 @@ from dataclasses import InitVar, dataclass, field
 from pathlib import Path
 from typing import Annotated
 
+from seriatim._common.limits import SNAPSHOT_EVERY
 from seriatim._common.pickles import loads_older_pickles
 from seriatim._common.validation import Range, check_types
 from seriatim.aeron import Channel
@@ -108,7 +109,7 @@ class PublisherConfig:
     requesters_max: Maximum number of requesters served at once.
     segment_bytes: Size of a segment of the public log.
     snapshot_every: Number of commands between snapshots of the publisher's own state, which are stored beside the
-        public log and shorten the replay at startup; 0 for none.
+        public log and shorten the replay at startup; 0 for none. The default adapts as a recorder's does.
     keep_bytes: Remove the oldest segments of the public log, as long as this much remains. None for no limit.
     keep_ns: Also remove those that are older than this. None for no limit.
     archive: Directory of a public log that receives segments before they are removed.
@@ -130,7 +131,7 @@ class PublisherConfig:
     requester_bytes_per_s: Annotated[int, Range(1 << 16)] = 16 << 20
     requesters_max: Annotated[int, Range(1, hint="an empty `requests` disables the service")] = 64
     segment_bytes: int = 256 << 20
-    snapshot_every: int = 250_000
+    snapshot_every: int = SNAPSHOT_EVERY
     keep_bytes: Annotated[int, Range(0, hint="None for no size limit")] | None = None
     keep_ns: Annotated[int, Range(0, hint="None for no age limit")] | None = None
     archive: Path | None = None

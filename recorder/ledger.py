@@ -9,7 +9,7 @@ import numpy as np
 
 from seriatim._core.follower import Backlog, EventOutput
 from seriatim._core.ledger import Ledger
-from seriatim._core.recording import funds_checkpoint, has_funds
+from seriatim._core.recording import has_funds
 from seriatim.client._named_sessions import FIX_SESSION, GATEWAY_SESSION
 from seriatim.journal import JournalError, JournalReader
 from seriatim.journal.storage.claims import WarningLogger
@@ -47,6 +47,10 @@ class LedgerReplica(RecordingReplica):
 
     def save(self, cluster_id: bytes) -> bytes:
         return super().save(cluster_id) if self.ledger is None else self.ledger.save(self._native, cluster_id)
+
+    @property
+    def _attachment(self) -> Ledger | None:
+        return self.ledger
 
     def apply(self, block: bytes | memoryview) -> int:
         return super().apply(block) if self.ledger is None else self.record(block).commands
@@ -103,19 +107,10 @@ class LedgerReplica(RecordingReplica):
             return False
         return self.ledger.comparable(self._native) != other.ledger.comparable(other._native)
 
-    def encode_ledger(self) -> bytes:
-        """All sessions' orders and positions, as the event log stores them."""
-        assert self.ledger is not None, "a recorder rebuilds a missing ledger before it records"
-        return self.ledger.encode_without_names(self._native)
-
     @property
     def has_funds(self) -> bool:
-        """True if `encode_funds` is not empty."""
+        """True if the venue has funds."""
         return has_funds(self._native)
-
-    def encode_funds(self) -> str:
-        """The venue's funds, as the event log stores them; empty if it has none."""
-        return funds_checkpoint(self._native)
 
     def close(self) -> None:
         """Free the native replica and the ledger."""

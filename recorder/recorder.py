@@ -26,7 +26,6 @@ from seriatim.recorder.builder.log_builder import LogBuilder, OnProgress, Stoppe
 from seriatim.recorder.checkpointer import Checkpointer
 from seriatim.recorder.endpoints import EndpointOpener, Endpoints
 from seriatim.recorder.event_log import SegmentEnd
-from seriatim.recorder.event_log.checkpoints import Entry
 from seriatim.recorder.event_log.commit_request import SPEED_UP, is_commit_requested
 from seriatim.recorder.event_log.layout import segments
 from seriatim.recorder.event_log.statement_index import StatementIndex
@@ -138,14 +137,18 @@ class Recorder(LogBuilder[Endpoints]):
         statements = StatementIndex(self.config.log, self._seq, has_funds=self._recording.has_funds)
         self._committer.index_record = statements.entries
         self._checkpointer = Checkpointer(
-            self._recording, self.config.log, self.snapshots, statements, self._report_progress
+            self._recording,
+            self.config.log,
+            self.snapshots,
+            statements,
+            committer=self._committer,
+            on_progress=self._report_progress,
         )
-        self._committer.initial_entries, self._checkpointer.initial = self._checkpointer.initial, []
-        self._writer.segment_checkpoints = self._segment_checkpoints
+        self._writer.segment_checkpoints = self._checkpointer.take_all
         self._resend_holds = ResendHolds(self.config.log, self.config.fix_hold_ns)
         self.watch = HashChecker(self.live)  # `live` has the running node's counters
         self.watch.skip_lost_sample(self.config.journal)
-        self._output = output = self._recording.event_output(self._committer.backlog)
+        self._output = output = self._checkpointer.output
         self._stack.callback(output.close_ring)
         try:
             output.open_ring(self.config.log, self._seq)
@@ -159,12 +162,6 @@ class Recorder(LogBuilder[Endpoints]):
         self._cluster_settings = self._store.read_core() if self._has_settings else Settings()
         config = self._with_cluster_users()
         self._opener = EndpointOpener(config, cluster_id, context, self._certificate)
-
-    def _segment_checkpoints(self) -> list[Entry]:
-        """Extend the commit in progress to the replica's position, and return the checkpoints there."""
-        with self._follower.paused():
-            self._committer.append_all()
-            return self._checkpointer.take_all()
 
     def _open_service(self, aeron: Aeron, stack: ExitStack) -> Endpoints:
         return self._opener(aeron, stack)

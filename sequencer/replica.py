@@ -153,6 +153,11 @@ class Replica(Closeable):
         """The user or tenant whose wallets a session trades with; None if it does not exist."""
         return None if (owner := self._native.owner_of(session)) is None else _text(owner)
 
+    @property
+    def _attachment(self) -> Any:
+        """The native state that `save` stores beside the replica, for `Capture.snapshots`."""
+        return None
+
     def owners(self) -> dict[str, tuple[str, str]]:
         """The user and label of each owner of a session. A user's label is empty."""
         return read_owners(self._native.owners())

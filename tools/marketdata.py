@@ -22,7 +22,14 @@ from seriatim.recorder.builder.damage_watch import rebuilding
 from seriatim.tools.options.param_types import ClusterFile, Integer, NonEmptyPath, Number
 from seriatim.tools.options.retention import retention_options
 from seriatim.tools.options.service import service
-from seriatim.tools.options.shared import channels_option, driver_option, is_given, key_file_option, option
+from seriatim.tools.options.shared import (
+    channels_option,
+    driver_option,
+    is_given,
+    key_file_option,
+    option,
+    snapshot_every_option,
+)
 from seriatim.tools.output import progress
 from seriatim.venue.runtime.readiness import notify_ready, notifying_when
 from seriatim.venue.runtime.signals import on_stop, stop_signals
@@ -54,12 +61,9 @@ PROCESS_OPTIONS = "key_file", "once", "with_parent", "parent_pid", "log_file", "
     metavar="SECONDS",
     help="Time between the starts of two snapshot cycles.",
 )
-@option(
-    "--snapshot-every",
-    type=Integer(1),
-    default=250_000,
-    metavar="COMMANDS",
-    help="Commands between snapshots of the publisher's state. "
+@snapshot_every_option(
+    1,
+    "Commands between snapshots of the publisher's state. "
     "Truncation keeps the journal back to the third newest snapshot.",
 )
 @key_file_option("Operator's key, to authenticate `journal skip` overrides. Receivers need none.")

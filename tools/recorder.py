@@ -34,6 +34,7 @@ from seriatim.tools.options.shared import (
     is_given,
     option,
     server_tls_options,
+    snapshot_every_option,
     user_options,
 )
 from seriatim.tools.output import progress
@@ -59,12 +60,9 @@ from seriatim.venue.runtime.signals import stop_signals
 @beyond_loopback_option
 @option("--follower-mib-per-s", type=Integer(1), default=64, help="Rate limit per follower, in MiB/s.")
 @option("--segment-mib", type=Integer(1, 65_536), default=256, help="Event log segment size, in MiB.")
-@option(
-    "--snapshot-every",
-    type=Integer(0),
-    default=250_000,
-    metavar="COMMANDS",
-    help="Commands between snapshots, which go into JOURNAL and speed up node restarts. 0 disables them.",
+@snapshot_every_option(
+    0,
+    "Commands between snapshots, which go into JOURNAL and speed up node restarts. 0 disables them.",
 )
 @retention_options("event log")
 @fix_hold_option

@@ -1,6 +1,7 @@
 //! The public order books, built from public messages alone. Publisher and receivers use the same implementation.
 
 mod amendments;
+pub(crate) mod lookahead;
 
 use crate::listing::{Listing, Terms};
 use crate::message::{EventPosition, Message, RETIRED, Side};
@@ -12,6 +13,7 @@ use std::ops::RangeInclusive;
 
 const PRICES: RangeInclusive<i64> = 1..=PRICE_MAX_TICKS;
 const QUANTITIES: RangeInclusive<i64> = 1..=QUANTITY_MAX_LOTS;
+const RECENT_ENTRIES_PER_LEVEL: usize = 4;
 
 /// The reason a message does not apply to the book: it is invalid, or an earlier one was missed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,15 +55,18 @@ pub struct RestingOrder {
 }
 
 #[derive(Debug)]
+#[repr(align(32))]
 struct OrderSlot {
     order_id: u64,
     shown: i64,
     level: u32,
     prev: u32,
     next: u32,
+    side: Side,
 }
 
 #[derive(Debug)]
+#[repr(align(64))]
 struct LevelSlot {
     price: i64,
     quantity: i64,
@@ -80,6 +85,9 @@ pub struct Book {
     orders: Slab<OrderSlot>,
     levels: Slab<LevelSlot>,
     by_id: Index,
+    /// A direct-mapped cache of level slots, which spares most searches of a listing's tree. Its length is a power of
+    /// two.
+    recent_levels: Vec<u32>,
     /// Index in `listings` by instrument id, or `NONE`.
     by_instrument: Vec<u32>,
     listings: Vec<Listing>,
@@ -210,6 +218,7 @@ impl Book {
             }
             if orders == 0 {
                 listing.sides[side_index(side)].remove(&price);
+                self.levels[slot].listing = NONE; // for `recent_levels`
                 self.levels.remove(slot);
             }
         }
@@ -258,7 +267,7 @@ impl Book {
         let level = self.level_for(listing, side, price);
         self.touch(level);
         let prev = self.levels[level].tail;
-        let slot = self.orders.add(OrderSlot { order_id, shown, level, prev, next: NONE });
+        let slot = self.orders.add(OrderSlot { order_id, shown, level, prev, next: NONE, side });
         let hash = |order: &OrderSlot| hash_of(0, 0, order.order_id);
         self.by_id.insert(hash(&self.orders[slot]), slot, |slot| &self.orders[slot], hash);
         let entry = &mut self.levels[level];
@@ -317,15 +326,47 @@ impl Book {
 
     #[inline]
     fn level_for(&mut self, listing: u32, side: Side, price: i64) -> u32 {
+        if let Some(slot) = self.recent_level(listing, side, price) {
+            return slot;
+        }
         let levels = &mut self.levels;
-        *self.listings[listing as usize].sides[side_index(side)].entry(price).or_insert_with(|| {
+        let slot = *self.listings[listing as usize].sides[side_index(side)].entry(price).or_insert_with(|| {
             let (quantity, orders, head, tail) = (0, 0, NONE, NONE);
             levels.add(LevelSlot { price, quantity, orders, listing, side, head, tail, before: None })
-        })
+        });
+        if self.recent_levels.len() < RECENT_ENTRIES_PER_LEVEL * self.levels.used() {
+            self.recent_levels.resize((RECENT_ENTRIES_PER_LEVEL * self.levels.used()).next_power_of_two(), NONE);
+        }
+        let entry = self.recent_entry(listing, side, price);
+        self.recent_levels[entry] = slot;
+        slot
+    }
+
+    /// Returns a level's index in `recent_levels`. Both sides of a price are adjacent, and so are consecutive prices.
+    /// Multiples of the golden ratio spread the listings evenly.
+    #[inline]
+    fn recent_entry(&self, listing: u32, side: Side, price: i64) -> usize {
+        let length = self.recent_levels.len();
+        let start = (listing.wrapping_mul(0x9e37_79b9) as usize * (length / 2)) >> u32::BITS;
+        (start.wrapping_add(price as usize) << 1 | side_index(side)) & length.saturating_sub(1)
+    }
+
+    #[inline]
+    fn recent_level(&self, listing: u32, side: Side, price: i64) -> Option<u32> {
+        let slot = *self.recent_levels.get(self.recent_entry(listing, side, price))?;
+        self.is_level(slot, listing, side, price).then_some(slot)
+    }
+
+    #[inline]
+    fn is_level(&self, slot: u32, listing: u32, side: Side, price: i64) -> bool {
+        self.levels.get(slot).is_some_and(|level| (level.listing, level.side, level.price) == (listing, side, price))
     }
 
     fn level(&self, instrument: u32, side: Side, price: i64) -> Option<Level> {
-        let slot = *self.listing(instrument)?.sides[side_index(side)].get(&price)?;
+        let listing = self.index_of(instrument)?;
+        // A command's last messages name the levels that it has changed, which are mostly one or two.
+        let changed = self.changed.iter().take(2).find(|&&slot| self.is_level(slot, listing, side, price));
+        let slot = *changed.or_else(|| self.listings[listing as usize].sides[side_index(side)].get(&price))?;
         let LevelSlot { quantity, orders, .. } = self.levels[slot];
         Some(Level { price, quantity, orders })
     }

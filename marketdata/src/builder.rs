@@ -4,6 +4,7 @@
 //! Order changes are published one by one; level and statistics changes once per command. An incoming order is
 //! published only after it has finished trading, which `Builder::publish_remainder` infers from the events that follow.
 
+use crate::book::lookahead::{GROUP, Hint};
 use crate::book::{Book, BookError, Level, RestingOrder};
 use crate::days::TradingDays;
 use crate::hidden::{HiddenState, Stop};
@@ -75,6 +76,14 @@ pub struct Builder {
 }
 
 impl Builder {
+    /// The number of events for one call of [`Builder::prefetch`].
+    pub const PREFETCH_EVENTS: usize = GROUP;
+
+    /// Prefetches for the events of the next frames.
+    pub fn prefetch(&self, events: &[Event]) {
+        self.book.prefetch(events.iter().filter_map(Hint::of_event));
+    }
+
     /// Returns the public books.
     pub fn book(&self) -> &Book {
         &self.book

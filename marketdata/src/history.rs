@@ -25,6 +25,11 @@ impl PriceHistory {
         Self { recent: trades.into_iter().map(|trade| (i64::MIN, trade)).collect(), bars: BTreeMap::new() }
     }
 
+    /// Returns the number of trades and bars.
+    pub fn entries(&self) -> usize {
+        self.recent.len() + self.bars.values().flat_map(|bars| &bars.0).map(|series| series.bars.len()).sum::<usize>()
+    }
+
     /// Adds the trade of message `number`. Returns the trade, if any, that is now too old to bust.
     pub fn add(&mut self, number: u64, time_ns: i64, trade: RecentTrade) -> Option<RecentTrade> {
         let oldest = if self.recent.len() >= TRADES_KEPT { self.recent.pop_front() } else { None };

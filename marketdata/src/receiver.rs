@@ -11,6 +11,7 @@ mod continuity;
 mod snapshots;
 
 use crate::book::Book;
+use crate::book::lookahead::Hint;
 use crate::buffers::{PacketHistory, ReorderBuffer};
 use crate::decode::{decode_all, messages_of};
 use crate::loading::SnapshotLoads;
@@ -308,6 +309,7 @@ impl Receiver {
         }
         let was_valid = self.is_all_valid();
         let from = self.next_number;
+        self.book.prefetch(messages.iter().filter_map(Hint::of_message));
         for (number, (position, message)) in (packet.first_number..).zip(messages) {
             if number >= from {
                 self.next_number = number + 1;

@@ -35,6 +35,17 @@ impl<T> Slab<T> {
         self.free.push(slot);
     }
 
+    /// Returns the value in any slot that exists, which may be free.
+    #[inline]
+    pub fn get(&self, slot: u32) -> Option<&T> {
+        self.slots.get(slot as usize)
+    }
+
+    #[inline]
+    pub fn prefetch(&self, slot: u32) {
+        self.get(slot).inspect(|value| prefetch::prefetch(*value));
+    }
+
     /// Returns the number of slots in use.
     #[inline]
     pub fn used(&self) -> usize {

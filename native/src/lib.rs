@@ -6,6 +6,7 @@
 
 mod aeron;
 mod engine;
+mod forked;
 mod huge_pages;
 mod python;
 mod sequencer;

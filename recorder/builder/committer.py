@@ -1,9 +1,10 @@
 """Commits the records of a derived log on a thread of its own, so that neither execution nor serving waits for it."""
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
-from threading import Lock
+from contextlib import contextmanager
+from threading import RLock
 
 from seriatim._common.closeable import Closeable
 from seriatim._common.log import Log
@@ -43,10 +44,12 @@ class Committer(Closeable):
         """Further entries of the first record."""
         self.index_record: Callable[[bytes, bytes], list[Entry]] = lambda _record, _attribution: []
         """Returns further entries of each record, from its data and its attribution."""
+        self.late_entries: Callable[[], list[Entry]] = list
+        """Returns further entries of each commit's last record, on the commit's thread. It may `append` records."""
         self.committed_index = index
         """The last block whose record is durable."""
         self.is_disk_full = False
-        self._lock = Lock()
+        self._lock = RLock()
         self._appended = 0
         """The number of uncommitted records that the writer has."""
         self._executor = ThreadPoolExecutor(1, "commit")
@@ -67,27 +70,39 @@ class Committer(Closeable):
     def collect(self) -> None:
         """Extend `uncommitted` to the replica's position."""
         with self._lock:
-            for record in self._take_records():
-                first_seq, data, attribution = record.first_seq, record.data, record.attribution
-                entries = record_entries(
-                    first_seq,
-                    data,
-                    record.sessions,
-                    record.first_events,
-                    record.eventless,
-                    commands=record.gateway_commands,
-                    attribution=attribution,
-                )
-                entries += self.initial_entries + session_entries(record.next_seq - 1, record.checkpoints)
-                entries += self.index_record(data, attribution)
-                self.initial_entries = []
-                self.uncommitted.append(
-                    UncommittedRecord(first_seq, record.index, record.size_bytes, entries, record.session_index)
-                )
+            self._add(self._take_records())
 
-    def append_all(self) -> None:
-        """Pass the records up to the replica's position to the writer, on the thread that the writer belongs to."""
-        self.collect()
+    @contextmanager
+    def collecting(self) -> Iterator[None]:
+        """Like `collect`. No other thread adds records within the context."""
+        with self._lock:
+            self.collect()
+            yield
+
+    def _add(self, records: list[SealedRecord]) -> None:
+        for record in records:
+            first_seq, data, attribution = record.first_seq, record.data, record.attribution
+            entries = record_entries(
+                first_seq,
+                data,
+                record.sessions,
+                record.first_events,
+                record.eventless,
+                commands=record.gateway_commands,
+                attribution=attribution,
+            )
+            entries += self.initial_entries + session_entries(record.next_seq - 1, record.checkpoints)
+            entries += self.index_record(data, attribution)
+            self.initial_entries = []
+            self.uncommitted.append(
+                UncommittedRecord(first_seq, record.index, record.size_bytes, entries, record.session_index)
+            )
+
+    def append(self, records: list[SealedRecord]) -> None:
+        """Pass all collected records to the writer, and then these. Call it while `collecting`, on the thread that the
+        writer belongs to.
+        """
+        self._add(records)
         for record in self.uncommitted.records[self._appended :]:
             self._writer._append_entries(record.first_seq, record.entries, record.session_index)
             self._appended += 1
@@ -107,11 +122,17 @@ class Committer(Closeable):
 
     def begin(self) -> Future[None] | None:
         """Begin to commit all that was executed; None if there is nothing. No commit may be in progress."""
-        self.append_all()
+        with self._lock:
+            self.append(self._take_records())
         if self._appended:
-            self._started_at, self._commit = time.monotonic(), self._executor.submit(self._writer.commit)
+            self._started_at, self._commit = time.monotonic(), self._executor.submit(self._write)
             self._commit.add_done_callback(lambda _: self._waiter.wake())
         return self._commit
+
+    def _write(self) -> None:
+        if entries := self.late_entries():
+            self._writer._append_entries(self.uncommitted.records[self._appended - 1].first_seq, entries)
+        self._writer.commit()
 
     def finish(self) -> None:
         """Wait for the commit in progress. On a full disk its records stay uncommitted. Raises `JournalFailed`."""

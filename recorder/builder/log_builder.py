@@ -113,7 +113,7 @@ class LogBuilder(ABC, Generic[S]):
         self._retention: LogRetention | None = None
         self._housekeeping_at = self._progress_reported_at = self._status_logged_at = 0.0
         self._is_open = self._is_running = False
-        self._end_seq = 0
+        self._end_seq = self._replayed_bytes = 0
         self._stop_descriptor = -1
         """If not -1, `run` checks its stop condition as soon as this is readable."""
         self._start_seq: int | None = None
@@ -276,6 +276,7 @@ class LogBuilder(ABC, Generic[S]):
         with self._explaining_truncation():
             while (run := self._reader.run(index)) is not None:
                 self._execute(run)
+                self._replayed_bytes += len(run.data)
                 self._report_progress(run.end.next_seq - 1)
 
     @contextmanager
@@ -597,10 +598,9 @@ class LogBuilder(ABC, Generic[S]):
         if (now := time.monotonic()) - self._housekeeping_at >= HOUSEKEEPING_INTERVAL_S:
             self._housekeeping_at = now
             self._housekeeping(now)
+        self.snapshots.block_bytes = self._replayed_bytes + committer.backlog.block_bytes
         if not (committer.is_committing or committer.is_disk_full) and self.snapshots.is_due(self._seq):
-            committer.collect()
-            with self._follower.paused():
-                self.snapshots.take(self._replica, after=committer.begin())  # so it is never ahead of the log
+            self.snapshots.take(self._replica, committer.begin)
         elif committer.is_due(self._commit_due_s):
             committer.begin()
         if recorded and self.read_pause_s and self._caught_up and self._reads_journal and not served:

@@ -1,12 +1,12 @@
 """Responds to a query for a session's checkpoint, from the ledger or the event log."""
 
-import math
 from collections.abc import Callable
 from functools import partial
 
 from seriatim._core.ledger import without_position_fees
 from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.event_log.checkpoints import StoredCheckpoint, session_checkpoint
+from seriatim.recorder.event_log.layout import SEQ_MAX
 from seriatim.recorder.replay.context import RecorderContext
 from seriatim.recorder.replay.response import chunk_bytes
 from seriatim.recorder.replay.session_source import SessionResponse
@@ -43,14 +43,13 @@ class CheckpointSource(SessionResponse):
         if (newest := self._from_ledger(self._event)) is not None:
             return newest
         self._context.committer.collect()
-        checkpoint = session_checkpoint(self._log, self._session, self._event) or self._from_ledger(math.inf)
+        checkpoint = session_checkpoint(self._log, self._session, self._event) or self._from_ledger(SEQ_MAX)
         assert checkpoint is not None
         return checkpoint
 
-    def _from_ledger(self, event_max: float) -> StoredCheckpoint | None:
+    def _from_ledger(self, event_max: int) -> StoredCheckpoint | None:
         """The session's current checkpoint, unless that is after `event_max`."""
         ledger = self._context.replica.ledger
         assert ledger is not None, "a recorder rebuilds a missing ledger before it serves"
-        with self._context.follower.paused():
-            last_event = ledger.last_event(self._session)
-            return StoredCheckpoint(last_event, ledger.checkpoint(self._session)) if last_event <= event_max else None
+        found = ledger.checkpoint_up_to(self._context.replica.release(), self._session, event_max)
+        return None if found is None else StoredCheckpoint(*found)

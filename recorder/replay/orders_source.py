@@ -7,10 +7,10 @@ from functools import partial
 
 import numpy as np
 
+from seriatim.engine import LIVE_ORDER
 from seriatim.recorder.replay.context import RecorderContext
 from seriatim.recorder.replay.response import chunk_messages
 from seriatim.recorder.replay.session_source import SessionResponse
-from seriatim.recorder.venue_state import VENUE_ORDER
 from seriatim.schemas import OrdersRequest, SessionOrders
 
 
@@ -21,7 +21,7 @@ class OrdersSource(SessionResponse):
         self, context: RecorderContext, request: OrdersRequest, is_allowed: Callable[[], bool | None], seq: int
     ) -> None:
         super().__init__(request.session, is_allowed)
-        self._replica, self._follower = context.replica, context.follower
+        self._replica = context.replica
         self._client_event, self._epoch = request.last_event, request.epoch
         self._seq = seq
         self._is_sent = False
@@ -36,26 +36,11 @@ class OrdersSource(SessionResponse):
         self._is_sent = True
         ledger = self._replica.ledger
         assert ledger is not None, "a recorder rebuilds a missing ledger before it serves"
-        with self._follower.paused():
-            orders, last_event = self._replica.orders(self._session)
-            known = ledger.orders_of(self._session) if orders["filled"].any() else None
-        if known is not None:
-            self._set_average_prices(orders, np.frombuffer(known, VENUE_ORDER))
+        rows, last_event = ledger.orders_of(self._replica.release(), self._session)
+        orders = np.frombuffer(rows, LIVE_ORDER)
         return chunk_messages(orders, rows_max, partial(SessionOrders, last_event=last_event, session=self._session))
 
     def _is_behind_client(self) -> bool:
         """True if the client has seen later events than the replica, unless a crash has rolled them back."""
         has_epoch_ended = 0 < self._epoch < self._replica.state.epoch
         return self._replica.last_event(self._session) < self._client_event and not has_epoch_ended
-
-    @staticmethod
-    def _set_average_prices(orders: np.ndarray, known: np.ndarray) -> None:
-        """Set each order's average price; NaN if it has fills and predates the ledger, which may have missed some."""
-        states = known["state"][known["seq"] > 0]
-        values = states["value_high"] * 2.0**64 + states["value_low"]
-        prices = np.divide(values, states["filled"], out=np.zeros(len(states)), where=states["filled"] > 0)
-        _, rows, known_rows = np.intersect1d(
-            orders["order_id"], states["order_id"], assume_unique=True, return_indices=True
-        )
-        orders["average_price"][orders["filled"] > 0] = np.nan
-        orders["average_price"][rows] = prices[known_rows]

@@ -40,9 +40,7 @@ class StatementSource(FundsSource):
     def _payload(self, owner: str | None) -> bytes:
         assert owner is not None
         context, label = self._context, user_label(owner)
-        context.committer.collect()  # most of the work, without delaying execution
-        with context.follower.paused():
-            context.committer.collect()
+        with context.committer.collecting():
             head, generation = context.statements.heads.of(label), context.replica.state.generation
         reader = StatementReader(label, min(self._position, head) if self._position[0] else head, self._limit)
         reader.read(self._log)

@@ -24,6 +24,9 @@ use std::collections::{BTreeSet, VecDeque};
 const WITHOUT_VOLUMES: u8 = 1;
 const WITH_VOLUMES: u8 = 2;
 
+/// The rows that are prefetched together.
+const PREFETCH_ROWS: usize = 16;
+
 /// The names of the HTTP gateway's sessions begin with one of these: a user's, and that of a key without a user.
 const HTTP_NAMES: [&[u8]; 2] = [b"http\0", b"http "];
 
@@ -75,6 +78,7 @@ impl<G: GatewayState> Ledger<G> {
     /// Applies the next record. `replica` has executed at least that far; without one, no new session counts as named.
     pub fn apply(&mut self, record: Record, replica: Option<&Replica>) {
         let (mut eventless, mut commands) = (record.eventless.iter().peekable(), bodies(record.commands).peekable());
+        let (mut upcoming, mut applied) = (record.rows.chunks(PREFETCH_ROWS), 0);
         for rows in record.rows.chunk_by(|previous, next| previous.seq == next.seq) {
             let seq = rows[0].seq;
             let indirect = eventless.next_if(|(at, ..)| *at == seq).map(|&(_, session, number)| (session, number));
@@ -83,6 +87,10 @@ impl<G: GatewayState> Ledger<G> {
             let command = commands.next_if(|(at, _)| *at == seq).map_or(&[][..], |(_, body)| body);
             let frame = Frame { sender, number, command, epoch: record.epoch, replica };
             for row in rows {
+                if applied % PREFETCH_ROWS == 0 {
+                    self.prefetch(upcoming.next().unwrap_or_default());
+                }
+                applied += 1;
                 if let Some(volumes) = &mut self.day_volumes {
                     volumes.apply(row);
                 }
@@ -98,6 +106,23 @@ impl<G: GatewayState> Ledger<G> {
                 self.receive(&EventRow { session: sender, number, ..last }, &frame);
             }
         }
+    }
+
+    /// Prefetches the resting orders of a group of rows. Each pass requests the memory that the next one reads, so that
+    /// the cache misses overlap.
+    fn prefetch(&self, rows: &[EventRow]) {
+        let mut orders = [None; PREFETCH_ROWS];
+        for (order, row) in orders.iter_mut().zip(rows) {
+            let (session, order_id) = if row.is_two_sided() {
+                (row.contra_session, row.contra_order_id)
+            } else {
+                (row.session, row.order_id)
+            };
+            *order = self.slot(session).map(|slot| (&self.sessions[slot], order_id));
+            order.inspect(|(session, _)| prefetch::prefetch_all(*session));
+        }
+        orders.iter().flatten().for_each(|(session, order_id)| session.orders.prefetch_index(*order_id));
+        orders.iter().flatten().for_each(|(session, order_id)| session.orders.prefetch_order(*order_id));
     }
 
     /// Delivers a fill or a bust to its maker and its taker.
@@ -239,20 +264,48 @@ impl<G: GatewayState> Ledger<G> {
         bytes
     }
 
-    /// Returns `(session, event number, bytes)` for each checkpoint that is due; with `all`, for every named session.
-    /// The caller must store them, because this also schedules each session's next checkpoint.
-    pub fn take_checkpoints(&mut self, all: bool) -> Vec<(u32, u64, Vec<u8>)> {
-        let mut ids = std::mem::take(&mut self.due);
-        if all {
-            ids.extend(self.sessions.iter().map(|session| session.id));
+    /// Returns `(session, event number, bytes)` for each checkpoint that is due, unless together they have more than
+    /// `orders_max`. The caller must store them, because this also schedules each session's next checkpoint.
+    pub fn take_checkpoints(&mut self, orders_max: usize) -> Vec<(u32, u64, Vec<u8>)> {
+        let due = if self.orders_due() <= orders_max { self.take_due(false) } else { Vec::new() };
+        Vec::from_iter(due.into_iter().map(|(id, event)| {
+            let bytes = self.checkpoint(id);
+            self.schedule_checkpoint(id, event, bytes.len());
+            (id, event, bytes)
+        }))
+    }
+
+    /// Returns the number of orders in the checkpoints that are due.
+    pub fn orders_due(&self) -> usize {
+        self.due.iter().map(|id| self.order_count(*id)).sum()
+    }
+
+    /// Returns each session whose checkpoint is due, with its last event; with `all`, every named session. Pass each to
+    /// [`Ledger::schedule_checkpoint`] later.
+    pub fn take_due(&mut self, all: bool) -> Vec<(u32, u64)> {
+        let due = std::mem::take(&mut self.due);
+        let position = |session: &SessionLedger<G>| Some((session.id, session.named.as_ref()?.last_event));
+        match all {
+            true => self.sessions.iter().filter_map(position).collect(),
+            false => due.into_iter().filter_map(|id| position(&self.sessions[self.slot(id)?])).collect(),
         }
-        let take = |id| {
-            let (slot, bytes) = (self.slot(id)?, self.checkpoint(id));
-            let named = self.sessions[slot].named.as_mut()?;
-            named.schedule_checkpoint(bytes.len());
-            Some((id, named.last_event, bytes))
-        };
-        ids.into_iter().filter_map(take).collect()
+    }
+
+    /// Schedules a session's next checkpoint, after one of this size was taken at `event`.
+    pub fn schedule_checkpoint(&mut self, session: u32, event: u64, stored_bytes: usize) {
+        if let Some(named) = self.slot(session).and_then(|slot| self.sessions[slot].named.as_mut()) {
+            named.schedule_checkpoint(event, stored_bytes);
+        }
+    }
+
+    /// Returns the number of a session's live orders.
+    pub fn order_count(&self, session: u32) -> usize {
+        self.slot(session).map_or(0, |slot| self.sessions[slot].orders.len())
+    }
+
+    /// Returns a session's live order.
+    pub fn order(&self, session: u32, order_id: u64) -> Option<&LiveOrder> {
+        self.sessions[self.slot(session)?].orders.get(order_id)
     }
 
     /// Returns each session that has a gateway state, with that state.

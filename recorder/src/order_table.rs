@@ -2,6 +2,7 @@
 
 use crate::checkpoint::LiveOrder;
 use engine::index::{Index, hash_of};
+use prefetch::prefetch_all;
 
 #[derive(Default)]
 pub struct OrderTable {
@@ -13,7 +14,25 @@ pub struct OrderTable {
 
 impl OrderTable {
     pub fn is_empty(&self) -> bool {
-        self.slots.len() == self.free.len()
+        self.len() == 0
+    }
+
+    pub fn len(&self) -> usize {
+        self.slots.len() - self.free.len()
+    }
+
+    /// Prefetches what [`OrderTable::prefetch_order`] reads.
+    #[inline(always)]
+    pub fn prefetch_index(&self, order_id: u64) {
+        self.index.prefetch(hash(order_id));
+        prefetch::prefetch_address_to_write(self.free.as_ptr().wrapping_add(self.free.len().saturating_sub(1)).cast());
+    }
+
+    /// Prefetches an order, or else the slot that it will probably take.
+    #[inline(always)]
+    pub fn prefetch_order(&self, order_id: u64) {
+        let order = self.slots.get(self.index.candidate(hash(order_id)) as usize);
+        order.or_else(|| self.slots.get(*self.free.last()? as usize)).inspect(|order| prefetch_all(*order));
     }
 
     /// Adds an order that is not in the table.
@@ -36,8 +55,16 @@ impl OrderTable {
     /// Returns an order and its slot.
     #[inline(always)]
     pub fn find(&mut self, order_id: u64) -> Option<(u32, &mut LiveOrder)> {
-        let slot = self.index.find(hash(order_id), |slot| self.slots[slot as usize].now.order_id == order_id)?;
-        Some((slot, &mut self.slots[slot as usize]))
+        self.slot_of(order_id).map(|slot| (slot, &mut self.slots[slot as usize]))
+    }
+
+    pub fn get(&self, order_id: u64) -> Option<&LiveOrder> {
+        self.slot_of(order_id).map(|slot| &self.slots[slot as usize])
+    }
+
+    #[inline(always)]
+    fn slot_of(&self, order_id: u64) -> Option<u32> {
+        self.index.find(hash(order_id), |slot| self.slots[slot as usize].now.order_id == order_id)
     }
 
     #[inline(always)]

@@ -177,9 +177,10 @@ impl<G: GatewayState> SessionLedger<G> {
 }
 
 impl<G: GatewayState> NamedState<G> {
-    /// Schedules the next checkpoint, after one of this size was stored.
-    pub fn schedule_checkpoint(&mut self, stored_bytes: usize) {
-        self.due_event = self.last_event + CHECKPOINT_EVENTS_MIN.max(stored_bytes as u64 / CHECKPOINT_BYTES_PER_EVENT);
+    /// Schedules the next checkpoint, after one of this size was taken at `event`.
+    pub fn schedule_checkpoint(&mut self, event: u64, stored_bytes: usize) {
+        let interval = CHECKPOINT_EVENTS_MIN.max(stored_bytes as u64 / CHECKPOINT_BYTES_PER_EVENT);
+        self.due_event = (event + interval).max(self.last_event + 1);
     }
 
     /// Drops the holdings, and takes the gateway state.

@@ -7,7 +7,7 @@ from numbers import Real
 from pathlib import Path
 from typing import Annotated, Any
 
-from seriatim._common.limits import CLIENT_TIMEOUT_S, NODE_SEGMENT_BYTES_MIN, ORDERS_MAX
+from seriatim._common.limits import CLIENT_TIMEOUT_S, NODE_SEGMENT_BYTES_MIN, ORDERS_MAX, SNAPSHOT_EVERY
 from seriatim._common.pickles import loads_older_pickles
 from seriatim._common.validation import Range, check_types
 from seriatim.auth._tls import check_server_tls, resolve_ca
@@ -359,7 +359,7 @@ class RecorderConfig:
         followers_max: Maximum number of concurrent followers.
         segment_bytes: Size of an event log segment.
         snapshot_every: Commands between snapshots, which are written to the journal's directory for a node to start
-            from; 0 for none.
+            from; 0 for none. The default adapts to the size of the snapshots and of the commands.
         keep_bytes: Remove the oldest segments that no reader needs, as long as this much remains. None for no limit.
         keep_ns: Also remove those that are older than this. None for no limit.
         archive: Directory of an event log that receives segments before they are removed.
@@ -381,7 +381,7 @@ class RecorderConfig:
     follower_bytes_per_s: Annotated[int, Range(1 << 20)] = 64 << 20
     followers_max: Annotated[int, Range(1, hint="an empty `serve` disables the service")] = 64
     segment_bytes: int = 256 << 20
-    snapshot_every: Annotated[int, Range(0, hint="0 for no snapshots")] = 250_000
+    snapshot_every: Annotated[int, Range(0, hint="0 for no snapshots")] = SNAPSHOT_EVERY
     keep_bytes: Annotated[int, Range(0, hint="None for no size limit")] | None = None
     keep_ns: Annotated[int, Range(0, hint="None for no age limit")] | None = None
     archive: Path | None = None

@@ -7,6 +7,7 @@ from typing import Any, TypeVar
 import click
 from click.core import ParameterSource
 
+from seriatim._common.limits import SNAPSHOT_EVERY
 from seriatim.cluster.config import CLUSTER_SIZES
 from seriatim.config import DURABILITIES, IPC, default_aeron_dir
 from seriatim.tools.options.param_types import ClusterFile, Integer, NonEmptyPath
@@ -23,6 +24,17 @@ def option(*names: str, **settings: Any) -> Callable[[F], F]:
 def is_given(parameter: str) -> bool:
     """True if the current command's parameter is on the command line."""
     return click.get_current_context().get_parameter_source(parameter) is ParameterSource.COMMANDLINE
+
+
+def snapshot_every_option(minimum: int, description: str) -> Callable[[F], F]:
+    """The option `--snapshot-every`."""
+    return option(
+        "--snapshot-every",
+        type=Integer(minimum),
+        callback=lambda _context, _parameter, value: SNAPSHOT_EVERY if value is None else value,
+        metavar="COMMANDS",
+        help=f"{description} By default {SNAPSHOT_EVERY:,}, but more for large snapshots and fewer for large commands.",
+    )
 
 
 def stacked(*decorators: Callable[[Any], Any]) -> Callable[[Any], Any]:

@@ -25,6 +25,14 @@ pub fn prefetch_to_write<T>(value: &T) {
     prefetch_address_to_write(std::ptr::from_ref(value).cast());
 }
 
+/// Like [`prefetch_to_write`], for every line of a value.
+#[inline(always)]
+pub fn prefetch_all<T>(value: &T) {
+    let start = std::ptr::from_ref(value).cast::<u8>();
+    let offsets = (0..size_of::<T>()).step_by(LINE_BYTES).chain(size_of::<T>().checked_sub(1));
+    offsets.for_each(|offset| prefetch_address_to_write(start.wrapping_add(offset)));
+}
+
 /// Like [`prefetch_to_write`], for any address, valid or not.
 #[inline(always)]
 pub fn prefetch_address_to_write(address: *const u8) {

@@ -22,6 +22,11 @@ impl Engine {
         });
     }
 
+    /// Returns the number of owners or of wallets, whichever is larger. It measures the work of writing them all.
+    pub fn owner_entries(&self) -> usize {
+        self.users.name_count().max(self.funds.wallets.count())
+    }
+
     /// Appends the payload of the snapshot's `CRED` section.
     pub fn write_credentials(&self, out: &mut Vec<u8>) {
         Writer::append(out, |out| self.save_credentials(out));

@@ -100,6 +100,11 @@ impl Users {
         self.look_up(session)
     }
 
+    /// Returns the number of users and tenants.
+    pub fn name_count(&self) -> usize {
+        self.names.len()
+    }
+
     /// Prefetches for a later call of [`Users::of`].
     #[inline]
     pub fn prefetch(&self, session: u32) {

@@ -1,16 +1,19 @@
 //! `seriatim._core.ledger`: the ledger of orders and positions, and the checkpoints of its sessions.
 
-use super::buffer::{Buffer, Plain, row_bytes};
+use super::buffer::{Buffer, Plain, bytes_of, row_bytes, slice_bytes};
 use super::call::{ForkAwareMutex, detached, lock};
 use super::engine::class::Rows;
 use super::engine::order_state::OrderStateRow;
 use super::fix::sessions;
-use super::replica::ReplicaHandle;
+use super::replica::{ReplicaHandle, last_event};
+use crate::engine::orders::LiveOrderRow;
+use crate::forked::Job;
 use crate::sequencer::replica::loaded_with_ledger;
 use engine::order_state::Order;
 use engine::rows::EventRow;
 use fix::client::SessionState;
 use pyo3::prelude::*;
+use pyo3::types::PyByteArray;
 use recorder::checkpoint::LiveOrder;
 use recorder::ledger::{Ledger, Record};
 use sequencer::replica::Replica;
@@ -50,6 +53,15 @@ impl VenueOrderRow {
         let (seq, time_ns, state) = (order.seq, order.time_ns, OrderStateRow::of(&order.now));
         let Order { instrument, account, side, ord_type, time_in_force, .. } = order.now;
         Self { state, seq, time_ns, session, instrument, account, side, ord_type, time_in_force, reserved: 0 }
+    }
+}
+
+/// Returns the average price of an order with fills; NaN if it predates the ledger, which may have missed some.
+fn average_price(order: Option<&LiveOrder>) -> f64 {
+    match order.filter(|order| order.seq > 0).map(|order| order.now) {
+        Some(now) if now.traded > 0 => now.value as f64 / now.traded as f64,
+        Some(_) => 0.0,
+        None => f64::NAN,
     }
 }
 
@@ -126,13 +138,6 @@ impl LedgerHandle {
         })
     }
 
-    fn encode_without_names(&self, py: Python<'_>, replica: &ReplicaHandle) -> PyResult<Vec<u8>> {
-        self.call_with(py, replica, |ledger, replica| {
-            ledger.prune(replica);
-            ledger.encode(false)
-        })
-    }
-
     fn apply(
         &self,
         py: Python<'_>,
@@ -163,17 +168,35 @@ impl LedgerHandle {
         })
     }
 
-    fn last_event(&self, py: Python<'_>, session: u32) -> PyResult<u64> {
-        self.call(py, |ledger| ledger.last_event(session))
-    }
-
     fn checkpoint(&self, py: Python<'_>, session: u32) -> PyResult<Vec<u8>> {
         self.call(py, |ledger| ledger.checkpoint(session))
     }
 
-    #[pyo3(signature = (*, of_all))]
-    fn take_checkpoints(&self, py: Python<'_>, of_all: bool) -> PyResult<Vec<(u32, u64, Vec<u8>)>> {
-        self.call(py, |ledger| ledger.take_checkpoints(of_all))
+    fn checkpoint_up_to(
+        &self,
+        py: Python<'_>,
+        replica: &ReplicaHandle,
+        session: u32,
+        event: u64,
+    ) -> PyResult<Option<(u64, Vec<u8>)>> {
+        let (last_event, data) = replica.read_large(py, |_| {
+            let ledger = self.lock();
+            match ledger.last_event(session) {
+                last if last > event => (None, Job::Done(vec![Vec::new()])),
+                last => (Some(last), replica.job(ledger.order_count(session), |out| *out = ledger.checkpoint(session))),
+            }
+        })?;
+        Ok(last_event.map(|event| (event, data)))
+    }
+
+    fn has_large_checkpoints_due(&self, py: Python<'_>) -> PyResult<bool> {
+        self.call(py, |ledger| ledger.orders_due() > crate::forked::IN_PLACE_ENTRIES_MAX)
+    }
+
+    fn schedule_checkpoints(&self, py: Python<'_>, stored: Vec<(u32, u64, usize)>) -> PyResult<()> {
+        self.call(py, |ledger| {
+            stored.into_iter().for_each(|(id, event, size)| ledger.schedule_checkpoint(id, event, size))
+        })
     }
 
     fn unconfirmed(&self, py: Python<'_>, replica: &ReplicaHandle) -> PyResult<Vec<(u32, String, u64, i64)>> {
@@ -188,8 +211,12 @@ impl LedgerHandle {
         is_gateway: bool,
         prefixes: &[u8],
     ) -> Rows<'py> {
-        let rows =
-            self.call_with(py, replica, |ledger, replica| sessions::rows(ledger, replica, user, is_gateway, prefixes))?;
+        let prefixes = Vec::from_iter(prefixes.split(|byte| *byte == b'\n'));
+        let ((), rows) = replica.read_large(py, |state| {
+            let (ledger, ids) = (self.lock(), state.sessions().find_named(&prefixes));
+            let rows = || sessions::rows(&ledger, state, user, is_gateway, ids.iter().copied());
+            ((), replica.job(ids.len(), |out| out.extend(slice_bytes(&rows()))))
+        })?;
         Ok(row_bytes(py, &rows))
     }
 
@@ -197,9 +224,25 @@ impl LedgerHandle {
         Ok(row_bytes(py, &self.call(py, |ledger| Vec::from_iter(ledger.orders().map(VenueOrderRow::of)))?))
     }
 
-    fn orders_of<'py>(&self, py: Python<'py>, session: u32) -> Rows<'py> {
-        let row = |order: &LiveOrder| VenueOrderRow::of((session, order));
-        Ok(row_bytes(py, &self.call(py, |ledger| Vec::from_iter(ledger.orders_of(session).map(row)))?))
+    fn orders_of<'py>(
+        &self,
+        py: Python<'py>,
+        replica: &ReplicaHandle,
+        session: u32,
+    ) -> PyResult<(Bound<'py, PyByteArray>, u64)> {
+        let (last_event, rows) = replica.read_large(py, |state| {
+            let ledger = self.lock();
+            let job = replica.job(ledger.order_count(session), |out| {
+                for mut row in state.engine().live_orders_of(session).map(LiveOrderRow::from) {
+                    if row.filled > 0 {
+                        row.average_price = average_price(ledger.order(session, row.order_id));
+                    }
+                    out.extend(bytes_of(&row));
+                }
+            });
+            (last_event(state, session), job)
+        })?;
+        Ok((row_bytes(py, &rows), last_event))
     }
 
     fn trade_accounts(&self, py: Python<'_>) -> PyResult<Vec<(u64, u32, u32)>> {

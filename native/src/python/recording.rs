@@ -107,11 +107,6 @@ pub mod recording {
     }
 
     #[pyfunction]
-    fn funds_checkpoint(py: Python<'_>, replica: &ReplicaHandle) -> PyResult<String> {
-        replica.call(py, |replica| Ok(dataset::funds_changes::checkpoint(replica)))
-    }
-
-    #[pyfunction]
     fn funds_changes<'a>(
         py: Python<'_>,
         attribution: &'a [u8],

@@ -1,11 +1,12 @@
 //! `seriatim._core.replica`: the sessions and the engine, to which replays, followers and a starting node apply blocks.
 
-use super::buffer::{Buffer, Plain, row_bytes};
+use super::buffer::{Buffer, Plain, bytes_of, row_bytes, rows_of};
 use super::call::{ForkAwareMutex, detached, lock};
 use super::engine::class::{Rows, flag, level_rows};
 use super::settings::{SettingsFields, settings_fields};
 use crate::engine::instruments::RowWithMinimums;
 use crate::engine::orders::LiveOrderRow;
+use crate::forked::{self, IN_PLACE_ENTRIES_MAX, Job};
 use crate::sequencer::replica::{State, apply_block, loaded_replica, new_replica};
 use pyo3::prelude::*;
 use pyo3::types::PyByteArray;
@@ -16,8 +17,9 @@ use sequencer::session::names::SessionName;
 use sequencer::session::tenants::ClientTag;
 use sequencer::session::users::{ALL_ROLES, OPERATOR, User, UserName};
 use sequencer_io::error::{Code, Error};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::MutexGuard;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 /// A `NAMED_SESSION` row.
 #[derive(Clone, Copy)]
@@ -32,18 +34,71 @@ struct NamedSessionRow {
 // SAFETY: a `repr(C)` struct of integers without padding.
 unsafe impl Plain for NamedSessionRow {}
 
+/// An entry of [`Owners`].
+#[derive(Clone, Copy)]
+#[repr(C)]
+struct OwnerRow {
+    owner: UserName,
+    user: UserName,
+    label: SessionName,
+}
+
+// SAFETY: a `repr(C)` struct of byte arrays.
+unsafe impl Plain for OwnerRow {}
+
 /// Returns true if the user may log on to a session of `owner`.
 pub fn may_log_on(user: UserName, is_gateway: bool, owner: UserName) -> bool {
     User { name: user, roles: ALL_ROLES }.may_access(owner) || is_gateway && owner != OPERATOR
 }
 
-/// Holds a replica until it is closed, or a node takes it.
+/// Holds a replica until it is closed, or a node takes it. The flag is [`ReplicaHandle::is_live`].
 #[pyclass(frozen, name = "Replica", module = "seriatim._core.replica")]
-pub struct ReplicaHandle(ForkAwareMutex<Option<Box<Replica>>>);
+pub struct ReplicaHandle(ForkAwareMutex<Option<Box<Replica>>>, AtomicBool);
 
 impl ReplicaHandle {
     pub fn of(replica: Replica) -> Self {
-        Self(ForkAwareMutex::new(Some(Box::new(replica))))
+        Self(ForkAwareMutex::new(Some(Box::new(replica))), AtomicBool::default())
+    }
+
+    /// Returns true once a follower executes blocks as they arrive, so that no large read may delay it.
+    pub fn is_live(&self) -> bool {
+        self.1.load(Ordering::Relaxed)
+    }
+
+    pub fn set_live(&self) {
+        self.1.store(true, Ordering::Relaxed);
+    }
+
+    /// Starts a job that reads about this many orders or other entries.
+    pub fn job(&self, entries: usize, write: impl Fn(&mut Vec<u8>)) -> Job {
+        Job::start(self.is_live() && entries > IN_PLACE_ENTRIES_MAX, || {
+            let mut bytes = Vec::new();
+            write(&mut bytes);
+            vec![bytes]
+        })
+    }
+
+    /// Waits for a [`ReplicaHandle::job`] without the GIL, and without the lock.
+    pub fn read_large<T: Send>(
+        &self,
+        py: Python<'_>,
+        start: impl Fn(&Replica) -> (T, Job) + Sync,
+    ) -> PyResult<(T, Vec<u8>)> {
+        let replica = self.0.get(py)?;
+        let start = || Ok(start(lock(replica).as_deref().ok_or_else(closed)?));
+        detached(py, || forked::read(start).map(|(value, mut parts)| (value, parts.remove(0))))
+    }
+
+    /// Returns the bytes that `write` makes of a table that may have an entry for each owner, wallet or session.
+    fn read_table(
+        &self,
+        py: Python<'_>,
+        is_whole: bool,
+        write: impl Fn(&Replica, &mut Vec<u8>) + Sync,
+    ) -> PyResult<Vec<u8>> {
+        let start =
+            |replica: &Replica| self.job(if is_whole { table_entries(replica) } else { 0 }, |out| write(replica, out));
+        Ok(self.read_large(py, |replica| ((), start(replica)))?.1)
     }
 
     /// Runs `call` without the GIL.
@@ -73,6 +128,10 @@ impl ReplicaHandle {
     fn rows<'py, T: Plain + Send>(&self, py: Python<'py>, read: impl FnOnce(&Replica) -> Vec<T> + Send) -> Rows<'py> {
         Ok(row_bytes(py, &self.read(py, read)?))
     }
+}
+
+fn table_entries(replica: &Replica) -> usize {
+    replica.engine().owner_entries().max(replica.sessions().count() as usize)
 }
 
 pub fn closed() -> Error {
@@ -151,9 +210,7 @@ impl ReplicaHandle {
     }
 
     fn write_funds(&self, py: Python<'_>, owner: Option<UserName>) -> PyResult<Vec<u8>> {
-        let mut body = Vec::new();
-        self.read(py, |replica| replica.engine().write_funds(owner.as_ref(), &mut body))?;
-        Ok(body)
+        self.read_table(py, owner.is_none(), |replica, out| replica.engine().write_funds(owner.as_ref(), out))
     }
 
     fn write_customers(
@@ -163,20 +220,21 @@ impl ReplicaHandle {
         generation: u32,
         revision: u64,
     ) -> PyResult<(u32, bool, Vec<u8>)> {
-        self.read(py, |replica| {
-            let (engine, mut body) = (replica.engine(), Vec::new());
+        let ((generation, is_whole), body) = self.read_large(py, |replica| {
+            let engine = replica.engine();
             let changed = engine.customers_changed_after(revision).filter(|_| generation == replica.generation());
             let names = name.as_ref().map(|name| [name].into()).or_else(|| changed.map(Iterator::collect));
-            let is_whole = names.is_none();
-            engine.write_customers(names, &mut body);
-            (replica.generation(), is_whole, body)
-        })
+            let entries = names.as_ref().map_or(table_entries(replica), BTreeSet::len);
+            (
+                (replica.generation(), names.is_none()),
+                self.job(entries, |out| engine.write_customers(names.clone(), out)),
+            )
+        })?;
+        Ok((generation, is_whole, body))
     }
 
     fn write_credentials(&self, py: Python<'_>) -> PyResult<Vec<u8>> {
-        let mut body = Vec::new();
-        self.read(py, |replica| replica.engine().write_credentials(&mut body))?;
-        Ok(body)
+        self.read_table(py, true, |replica, out| replica.engine().write_credentials(out))
     }
 
     fn write_owner(&self, py: Python<'_>, name: UserName) -> PyResult<(UserName, bool, u8, Vec<u8>)> {
@@ -196,7 +254,12 @@ impl ReplicaHandle {
     }
 
     fn owners(&self, py: Python<'_>) -> PyResult<Owners> {
-        self.read(py, owners)
+        let bytes = self.read_table(py, true, |replica, out| {
+            owners(replica)
+                .into_iter()
+                .for_each(|(owner, (user, label))| out.extend(bytes_of(&OwnerRow { owner, user, label })));
+        })?;
+        Ok(rows_of(&bytes).into_iter().map(|OwnerRow { owner, user, label }| (owner, (user, label))).collect())
     }
 
     fn is_disabled(&self, py: Python<'_>, user: UserName) -> PyResult<bool> {

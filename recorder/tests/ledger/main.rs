@@ -122,7 +122,7 @@ fn an_expired_session_keeps_only_its_open_positions() {
     assert_eq!(Vec::from_iter(ledger.positions()), [position(1, 6, 1), position(1, 7, -1), position(2, 8, 0)]);
     ledger.prune(&Replica::default());
     assert_eq!(Vec::from_iter(ledger.positions()), [position(1, 6, 1), position(1, 7, -1)]);
-    assert!(ledger.take_checkpoints(true).is_empty());
+    assert!(ledger.take_due(true).is_empty());
 }
 
 #[test]

@@ -46,6 +46,11 @@ impl Replica {
     /// Like [`Replica::save`], with a recorder's encoded ledger. The ledger is left out before logic version
     /// `GENERATIONS`, because older nodes could not load it.
     pub fn save_with_ledger(&self, cluster: &ClusterId, ledger: Option<&[u8]>) -> Vec<u8> {
+        self.save_around(cluster, &self.engine.snapshot(), ledger)
+    }
+
+    /// Like [`Replica::save_with_ledger`], given the snapshot of its engine.
+    pub fn save_around(&self, cluster: &ClusterId, engine: &[u8], ledger: Option<&[u8]>) -> Vec<u8> {
         let mut writer = Writer::new(MAGIC, format_version(self.engine.logic_version()));
         writer.section(POSITION, |out| {
             out.bytes(cluster);
@@ -79,8 +84,7 @@ impl Replica {
         if self.logic_version >= engine::logic::SETTINGS {
             writer.section(SETTINGS, |out| self.settings.save(out));
         }
-        let engine = self.engine.snapshot();
-        writer.section(ENGINE, |out| out.bytes(&engine));
+        writer.section(ENGINE, |out| out.bytes(engine));
         if let Some(ledger) = ledger.filter(|_| self.logic_version >= GENERATIONS) {
             writer.section(LEDGER, |out| out.bytes(ledger));
         }

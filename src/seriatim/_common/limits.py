@@ -111,6 +111,14 @@ DRIVER_SETTINGS: dict[str, Any] = {
 memory kills the writer: the node, its driver or a client.
 """
 
+
+class AdaptiveInterval(int):
+    """A default number of commands between snapshots. Unlike a number that a user gives, it adapts to their size."""
+
+
+SNAPSHOT_EVERY = AdaptiveInterval(250_000)
+"""These commands replay in a quarter of a second."""
+
 assert PUBLICATION_UNBLOCK_NS > CLIENT_LIVENESS_NS, "a live client must not be unblocked during a claim"
 assert CLIENT_TIMEOUT_S > NODE_SILENCE_S + 3, "a call must outlast a restart of the node"
 assert NODE_SILENCE_S >= 3, "one late heartbeat must not cause a reconnect"

@@ -22,6 +22,7 @@ from typing import Annotated, Any, TypeVar, Union, get_args, get_origin
 
 from pydantic_core import CoreSchema, SchemaValidator, ValidationError, core_schema
 
+from seriatim._common.limits import AdaptiveInterval
 from seriatim._common.numbers import U64_MAX
 from seriatim._common.text_files import open_text
 from seriatim._common.toml_runs import parse_toml
@@ -58,7 +59,8 @@ def check_types(config: Any, table: str | None = None) -> None:
     an integer. With `table`, such as `[key.desk]` or "" for the top level, errors use the file's hyphenated keys.
     """
     for field in fields(config):
-        value = getattr(config, field.name)
+        if isinstance(value := getattr(config, field.name), AdaptiveInterval):
+            continue  # the conversion would make it a fixed one
         try:
             object.__setattr__(config, field.name, _validator(field.type).validate_python(value))
         except ValidationError:

@@ -8,12 +8,12 @@ from typing_extensions import Buffer
 from seriatim._core.ledger import Ledger
 from seriatim._core.marketdata import Market
 from seriatim._core.recording import Recording
-from seriatim._core.replica import Replica
+from seriatim._core.replica import Replica, State
 from seriatim._core.session_index import RecordIndex
 from seriatim._core.tls import Tunnel
 from seriatim._core.waiter import Waiter
 
-__all__ = ["Agent", "Backlog", "EventOutput", "LiveStream", "MarketOutput", "Outbox", "SealedRecord"]
+__all__ = ["Agent", "Backlog", "Capture", "EventOutput", "LiveStream", "MarketOutput", "Outbox", "SealedRecord"]
 
 @final
 class Agent:
@@ -47,9 +47,28 @@ class Backlog:
     """The bytes of an output's records that are not on disk. `waiter` is woken when they reach `due_bytes`."""
 
     def __new__(cls, due_bytes: int, bytes_max: int, waiter: Waiter) -> Self: ...
+    @property
+    def block_bytes(self) -> int:
+        """The total size of the blocks that all records so far cover."""
+
     def is_due(self) -> bool: ...
     def is_full(self) -> bool: ...
     def release(self, size_bytes: int) -> None: ...
+
+@final
+class Capture:
+    """The encoded parts of the state at one position. For a replica on a ring, a forked child encodes them."""
+
+    @staticmethod
+    def snapshots(replica: Replica, cluster_id: bytes, attachments: Sequence[Ledger | Market | None]) -> Capture:
+        """Capture one snapshot for each attachment, with one encoding of the engine. A ledger must come first."""
+
+    @property
+    def state(self) -> State: ...
+    def take(self, start: int, end: int) -> list[bytes]:
+        """Wait for these parts, and give them up. Raises SnapshotRefused if the child has died. That happens once,
+        because later captures do not fork.
+        """
 
 @final
 class SealedRecord:
@@ -79,6 +98,13 @@ class EventOutput:
 
     def take_records(self) -> list[SealedRecord]:
         """Return the records since the last call, up to the replica's position."""
+
+    def capture_checkpoints(
+        self, replica: Replica, *, of_all: bool
+    ) -> tuple[list[SealedRecord], list[tuple[int, int]], Capture]:
+        """Like `take_records`. Also returns the sessions whose checkpoints are due, each with its last event, and a
+        part for each. With `of_all` these are all named sessions, and the venue's instruments, ledger and funds follow.
+        """
 
     def add_stream(self, stream: LiveStream) -> None: ...
     def wake_after(self, replica: Replica, awaited: Sequence[tuple[int, int]]) -> None:

@@ -23,7 +23,7 @@ class Ledger:
     def __new__(cls) -> Self: ...
     @staticmethod
     def decode(data: Buffer) -> Ledger | None:
-        """Decode the result of `encode_without_names`. None if it is malformed or of another version."""
+        """Decode the ledger of a venue checkpoint. None if it is malformed or of another version."""
 
     @staticmethod
     def load(snapshot: Buffer, cluster_id: bytes) -> tuple[Replica, Ledger | None]:
@@ -34,9 +34,6 @@ class Ledger:
 
     def comparable(self, replica: Replica) -> bytes:
         """Bytes that are equal for the ledgers of one log, whichever releases have derived them."""
-
-    def encode_without_names(self, replica: Replica) -> bytes:
-        """Encode only orders and positions, as if no session had a name."""
 
     def apply(
         self,
@@ -57,14 +54,17 @@ class Ledger:
     def day_volumes(self) -> dict[int, tuple[int, int]] | None:
         """Lots and trades of each instrument that has traded in its current day. None if they are unknown."""
 
-    def last_event(self, session: int) -> int:
-        """The number of a named session's last event; 0 for any other session."""
-
     def checkpoint(self, session: int) -> bytes:
-        """A session's checkpoint as of `last_event`."""
+        """A named session's checkpoint after its last event; empty for any other session."""
 
-    def take_checkpoints(self, *, of_all: bool) -> list[tuple[int, int, bytes]]:
-        """Session, event number and data of each checkpoint that is due; with `of_all`, for every named session."""
+    def checkpoint_up_to(self, replica: Replica, session: int, event: int) -> tuple[int, bytes] | None:
+        """The number of that event and the `checkpoint`, unless it is after `event`."""
+
+    def has_large_checkpoints_due(self) -> bool:
+        """True if the due checkpoints are too large to come with a record, and so must be captured."""
+
+    def schedule_checkpoints(self, stored: Sequence[tuple[int, int, int]]) -> None:
+        """Schedule the next checkpoints, given session, event number and size of those that were captured."""
 
     def unconfirmed(self, replica: Replica) -> list[tuple[int, str, int, int]]:
         """The fields of `UnconfirmedSession`, for each FIX session with reports that its client has not confirmed."""
@@ -75,8 +75,8 @@ class Ledger:
     def orders(self) -> bytearray:
         """All live orders as `VENUE_ORDER` rows."""
 
-    def orders_of(self, session: int) -> bytearray:
-        """A session's live orders as `VENUE_ORDER` rows, by ascending id."""
+    def orders_of(self, replica: Replica, session: int) -> tuple[bytearray, int]:
+        """A session's live orders as `LIVE_ORDER` rows with average prices, and the number of its last event."""
 
     def trade_accounts(self) -> list[tuple[int, int, int]]:
         """The id, the buyer's account and the seller's account of the latest trades that have an account."""

@@ -7,7 +7,7 @@ from typing_extensions import Buffer
 from seriatim._core.ledger import Ledger
 from seriatim._core.replica import Replica
 
-__all__ = ["Recording", "answered_commands", "funds_changes", "funds_checkpoint", "has_funds", "session_events"]
+__all__ = ["Recording", "answered_commands", "funds_changes", "has_funds", "session_events"]
 
 @final
 class Recording:
@@ -27,9 +27,6 @@ class Recording:
     def hash_at(self, seq: int) -> int | None: ...
 
 def has_funds(replica: Replica) -> bool: ...
-def funds_checkpoint(replica: Replica) -> str:
-    """A replica's funds in the format of the event log."""
-
 def funds_changes(attribution: bytes, rows: NDArray[Any]) -> list[tuple[int, str]]:
     """The index and the changes of funds of each of the sorted `EVENT` rows that has any."""
 

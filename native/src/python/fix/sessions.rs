@@ -31,17 +31,15 @@ pub struct FixSessionRow {
 // SAFETY: a `repr(C)` struct of integers without padding.
 unsafe impl Plain for FixSessionRow {}
 
-/// Returns the FIX and HTTP sessions that the user may log on to, including those that have no event yet. `prefixes`
-/// are those of a `GatewaySessionsRequest`.
+/// Returns the FIX and HTTP sessions among `ids` that the user may log on to, including those that have no event yet.
 pub fn rows(
     ledger: &FixLedger,
     replica: &Replica,
     user: UserName,
     is_gateway: bool,
-    prefixes: &[u8],
+    ids: impl Iterator<Item = u32>,
 ) -> Vec<FixSessionRow> {
-    let prefixes = Vec::from_iter(prefixes.split(|byte| *byte == b'\n'));
-    let rows = replica.sessions().find_named(&prefixes).into_iter().filter_map(|id| {
+    let rows = ids.filter_map(|id| {
         let (session, stored) = (replica.sessions().get(id)?, ledger.gateway_state(id));
         let name = **session.name.as_ref().filter(|name| name.starts_with(b"FIX") || name.starts_with(b"http"))?;
         let status = replica.engine().user_status(&session.holder().tenant.unwrap_or(session.owner));

@@ -187,6 +187,7 @@ impl Agent {
 
     fn follow(&self, py: Python<'_>) -> PyResult<()> {
         let Some(ring) = lock(&self.ring).clone() else { return Ok(()) };
+        self.replica.get().set_live();
         let result = detached(py, || self.follow_ring(&ring));
         *lock(&self.ring) = None;
         result

@@ -1,12 +1,14 @@
 //! The recorder's output: events go to the live streams, the event log's ring, the ledger and the log's next record.
 
+use super::capture::Capture;
 use super::live_stream::{ExecutedRun, LiveStream};
 use super::records::{Backlog, RecordQueue, SealedRecord, Span};
+use crate::forked::IN_PLACE_ENTRIES_MAX;
 use crate::python::buffer::slice_bytes;
 use crate::python::call::{detached, lock};
 use crate::python::ledger::{FixLedger, LedgerHandle};
 use crate::python::recording::RecordingHandle;
-use crate::python::replica::{ReplicaHandle, last_event};
+use crate::python::replica::{ReplicaHandle, closed, last_event};
 use crate::python::session_index::RecordIndexHandle;
 use crate::sequencer::recording::Recording;
 use engine::logic::ROW_INDEX;
@@ -21,6 +23,9 @@ use std::sync::{Mutex, MutexGuard};
 
 /// Size of the ring through which local readers get the events that are not committed yet.
 const RING_BYTES: usize = 8 << 20;
+
+/// The records up to a position, each captured session with its event number there, and their checkpoints.
+type Checkpoints = (Vec<SealedRecord>, Vec<(u32, u64)>, Capture);
 
 #[pyclass(frozen, module = "seriatim._core.follower")]
 pub struct EventOutput {
@@ -119,7 +124,7 @@ impl EventRun<'_> {
             eventless: open.eventless,
             gateway_commands: open.gateway_commands,
             attribution: open.attribution,
-            checkpoints: self.ledger.take_checkpoints(false),
+            checkpoints: self.ledger.take_checkpoints(IN_PLACE_ENTRIES_MAX),
             ..SealedRecord::default()
         };
         if span.logic_version >= ROW_INDEX {
@@ -165,6 +170,19 @@ impl EventOutput {
             let mut output = self.lock();
             output.begin_run(None).seal();
             Ok(take(&mut output.1.records.sealed))
+        })
+    }
+
+    #[pyo3(signature = (replica, *, of_all))]
+    fn capture_checkpoints(&self, py: Python<'_>, replica: &ReplicaHandle, of_all: bool) -> PyResult<Checkpoints> {
+        detached(py, || {
+            let (mut output, forks, replica) = (self.lock(), replica.is_live(), replica.lock());
+            let (replica, mut run) = (replica.as_deref().ok_or_else(closed)?, output.begin_run(None));
+            run.seal();
+            run.ledger.prune(replica);
+            let sessions = run.ledger.take_due(of_all);
+            let capture = Capture::checkpoints(replica, &run.ledger, &sessions, of_all, forks);
+            Ok((take(&mut run.state.records.sealed), sessions, capture))
         })
     }
 

@@ -119,6 +119,7 @@ impl MarketOutput {
     #[pyo3(signature = (market, backlog, heartbeat_interval_s, *, spins))]
     fn new(market: Py<MarketHandle>, backlog: Py<Backlog>, heartbeat_interval_s: f64, spins: bool) -> Self {
         let heartbeat_interval = Duration::try_from_secs_f64(heartbeat_interval_s).unwrap_or(Duration::MAX);
+        market.get().lock().is_live = true;
         Self { market, backlog, heartbeat_interval, spins, state: Mutex::default() }
     }
 

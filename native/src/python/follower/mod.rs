@@ -4,6 +4,7 @@
 //! this order: follower, event output, market output, replica, ledger, recording, market, stream or outbox.
 
 mod agent;
+mod capture;
 mod event_output;
 pub mod excerpt;
 mod live_stream;
@@ -17,6 +18,8 @@ use pyo3::prelude::*;
 pub mod follower {
     #[pymodule_export]
     use super::agent::Agent;
+    #[pymodule_export]
+    use super::capture::Capture;
     #[pymodule_export]
     use super::event_output::EventOutput;
     #[pymodule_export]

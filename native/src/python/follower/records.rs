@@ -86,6 +86,8 @@ pub struct SealedRecord {
 #[pyclass(frozen, module = "seriatim._core.follower")]
 pub struct Backlog {
     bytes: AtomicUsize,
+    /// The total size of the blocks that all records so far cover.
+    block_bytes: AtomicUsize,
     due_bytes: usize,
     bytes_max: usize,
     pub wakeup: Arc<WakeupFd>,
@@ -95,7 +97,13 @@ pub struct Backlog {
 impl Backlog {
     #[new]
     fn new(due_bytes: usize, bytes_max: usize, waiter: &Waiter) -> Self {
-        Self { bytes: AtomicUsize::new(0), due_bytes, bytes_max, wakeup: waiter.wakeup() }
+        let (bytes, block_bytes) = Default::default();
+        Self { bytes, block_bytes, due_bytes, bytes_max, wakeup: waiter.wakeup() }
+    }
+
+    #[getter]
+    fn block_bytes(&self) -> usize {
+        self.block_bytes.load(Ordering::Relaxed)
     }
 
     fn is_due(&self) -> bool {
@@ -134,7 +142,9 @@ impl RecordQueue {
     }
 
     /// Queues the record of a span, and wakes Python if that makes a commit due.
-    pub fn push(&mut self, Span { index, first_seq, next_seq, .. }: Span, record: SealedRecord, backlog: &Backlog) {
+    pub fn push(&mut self, span: Span, record: SealedRecord, backlog: &Backlog) {
+        let Span { index, first_seq, next_seq, block_bytes, .. } = span;
+        backlog.block_bytes.fetch_add(block_bytes, Ordering::Relaxed);
         let checkpoints = record.checkpoints.iter().map(|(.., data)| data);
         let parts = [&record.data, &record.gateway_commands, &record.attribution].into_iter().chain(checkpoints);
         let size_bytes = parts.map(Vec::len).sum();
