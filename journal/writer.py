@@ -200,6 +200,7 @@ class JournalWriter(Closeable):
             self.recovery.spares,
             log_bytes=self._log_bytes,
             appended_bytes=self._appended_bytes,
+            needs_zeros=self._needs_zeros,
         )
         self._closers += [self._preallocator.close, self._drop_segment]
         if spares:
@@ -244,6 +245,9 @@ class JournalWriter(Closeable):
         for files in filter(None, (self.appender, self._wal)):
             files.close()
         self.appender = self._wal = None
+
+    def _needs_zeros(self) -> bool:
+        return self._format_version < WAL_FORMAT
 
     def _log_bytes(self) -> int:
         return self.recovery.log_bytes + self._counters.stored_bytes
@@ -542,11 +546,12 @@ class JournalWriter(Closeable):
         first_index = self._segments_end.index + 1
         path = segment_path(self.folder, first_index)
         try:
-            if not self._preallocator.take(path, min_bytes):
+            if not (is_prepared := self._preallocator.take(path, min_bytes)):
                 size_bytes = min_bytes or next_segment_bytes(self.folder, self._log_bytes(), self._segment_bytes)
                 make_segment_file(path, size_bytes, reserve)
                 self._counters.unprepared += 1
-                self._cache_handover = CacheHandover(closed_path) if closed_path is not None else None
+            if closed_path is not None and not (is_prepared and self._needs_zeros()):
+                self._cache_handover = CacheHandover(closed_path)
         except OSError as error:
             raise self._write_error(error.errno or 0, str(error)) from error
         # Record it before any of its blocks is acknowledged, so that recovery notices if it goes missing.

@@ -4,6 +4,7 @@ Commands can then name an owner as `key:bob` or `fix:DESK`, and the engine locks
 another secret. A gateway must not serve a changed client until it is listed.
 """
 
+import asyncio
 import threading
 from collections.abc import Callable, Collection, Mapping
 from concurrent.futures import Future
@@ -23,8 +24,8 @@ from seriatim.engine import EventKind
 from seriatim.engine.customers import ListClient
 from seriatim.engine.state.credentials import Credentials
 from seriatim.errors import Disconnected, FollowRefused, LogonRefused, SeriatimError
+from seriatim.gateways.credentials.client_changes import ClientOwner, Listing
 from seriatim.gateways.credentials.follower import CredentialFollower
-from seriatim.gateways.credentials.listing import ClientOwner, Listing
 from seriatim.gateways.tenant_funds import tenant_funds
 from seriatim.schemas import FollowEnd
 
@@ -86,6 +87,12 @@ class ClientLister:
         wanted = self._wanted.get(name)
         is_unsure = bool(self._may_be_restored and wanted and wanted.tenant) or name in self._unchecked
         return wanted != self._listed.get(name) or is_unsure or name in self._barred
+
+    async def wait_for(self, name: str) -> None:
+        """Wait for the release of the changed clients, and for the later one if this client must first be checked."""
+        await asyncio.shield(asyncio.wrap_future(self.listed))
+        if self.is_pending(name):
+            await asyncio.shield(asyncio.wrap_future(self.listed))
 
     def close(self) -> None:
         """End the thread."""

@@ -10,7 +10,7 @@ from seriatim.auth._holders import Secret
 from seriatim.cluster.settings.gateways.entries import credential_value
 from seriatim.cluster.settings.gateways.view import GatewayView
 from seriatim.cluster.settings.planner import SECRETS, Value
-from seriatim.gateways.credentials.listing import ClientOwner
+from seriatim.gateways.credentials.client_changes import ClientOwner
 from seriatim.gateways.fix.settings import Counterparty, FixConfig
 
 NOBODY = Counterparty(comp_id="NOBODY", disabled=True)

@@ -15,7 +15,7 @@ from seriatim.auth._holders import Secret
 from seriatim.client._named_sessions import GatewaySession, NamedSession, gateway_sessions, named_sessions, session_key
 from seriatim.config import ClientConfig
 from seriatim.errors import NoAnswer, SeriatimError
-from seriatim.gateways.credentials.listing import ClientOwner
+from seriatim.gateways.credentials.client_changes import ClientOwner
 from seriatim.gateways.http.cluster_keys import ClusterKey, credential_of
 from seriatim.gateways.http.key_sessions import (
     DIGEST_BYTES,

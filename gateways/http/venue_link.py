@@ -137,9 +137,7 @@ class VenueLink:
             async with asyncio.timeout(timeout_s):
                 if self._reloading is not None:
                     await asyncio.wait([self._reloading])
-                await asyncio.shield(asyncio.wrap_future(self.lister.listed))
-                if self.lister.is_pending(name):
-                    await asyncio.shield(asyncio.wrap_future(self.lister.listed))
+                await self.lister.wait_for(name)
 
     def reload(self, keys: tuple[ApiKey, ...], venue: ClientConfig) -> None:
         """Adopt new API keys, and the key and CA of `venue`. Changed keys that have no user are logged off, and their

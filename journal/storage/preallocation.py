@@ -1,9 +1,10 @@
-"""Preallocates segment files ahead of the writer: created by LMDB, zeroed to their full size and synced.
+"""Preallocates segment files ahead of the writer, so that a full disk does not stop it at once.
 
-A commit into disk blocks that were already written changes no file system metadata, which saves one flush. The zeros
-bypass the page cache (`O_DIRECT`) where possible, so no commit waits for a mass of dirty pages. The file is then read
-into the cache, so that a commit need not allocate pages. All this runs in small steps with pauses: at full speed it
-would delay commits by more than it saves.
+With a write-ahead log, their space is only reserved. In older formats every ack waits for a segment, so they are also
+zeroed: a commit into disk blocks that were already written changes no file system metadata, which saves one flush. The
+zeros bypass the page cache (`O_DIRECT`) where possible, so no commit waits for a mass of dirty pages. The file is then
+read into the cache, so that a commit need not allocate pages. All this runs in small steps with pauses: at full speed
+it would delay commits by more than it saves.
 """
 
 import errno
@@ -23,7 +24,7 @@ from seriatim.journal.storage.environment import create_environment
 from seriatim.journal.storage.lock import pairing_with_lock_file
 from seriatim.journal.storage.meta_pages import used_bytes
 from seriatim.journal.storage.segment_size import next_segment_bytes, target_segment_bytes
-from seriatim.journal.system.disk_space import make_lock_file
+from seriatim.journal.system.disk_space import make_lock_file, reserve
 from seriatim.journal.system.permissions import file_mode
 
 STEP_BYTES = 1 << 20
@@ -122,7 +123,7 @@ class Preallocator:
     on two cores a separate process would cost the writer more than this thread's brief use of the GIL.
 
     `log_bytes` returns the log's current size; files grow with it, up to `segment_bytes`. The thread pauses while
-    `appended_bytes`, which counts unpacked bytes, grows fast.
+    `appended_bytes`, which counts unpacked bytes, grows fast. Files are zeroed only while `needs_zeros()`.
 
     Spares left by an earlier run are reused, because a spare gets its name only when complete. `failure` holds the
     error of the last failed attempt; the thread retries every second, and whenever a spare is requested.
@@ -136,10 +137,11 @@ class Preallocator:
         leftovers: list[Path],
         log_bytes: Callable[[], int],
         *,
-        appended_bytes: Callable[[], int] | None = None,
+        appended_bytes: Callable[[], int],
+        needs_zeros: Callable[[], bool],
     ) -> None:
         self._log_bytes = log_bytes
-        self._appended_bytes = appended_bytes or log_bytes
+        self._appended_bytes, self._needs_zeros = appended_bytes, needs_zeros
         self.failure: OSError | None = None
         self._folder = folder
         self._segment_bytes = segment_bytes
@@ -220,8 +222,11 @@ class Preallocator:
                 self._changed.notify_all()
 
     def _fill(self, path: Path, start: int, end: int) -> None:
-        write_zeros(path, start, end, self._pace)
-        read_into_cache(path, self._pace)
+        if self._needs_zeros():
+            write_zeros(path, start, end, self._pace)
+            read_into_cache(path, self._pace)
+        else:
+            reserve(path, start, end)
 
     def _pace(self) -> None:
         """Pause between steps for as long as the writer is busy, unless a caller is waiting for the file."""

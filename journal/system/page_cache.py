@@ -1,4 +1,4 @@
-"""Recycles the page cache of a closed segment for a successor that was not preallocated."""
+"""Recycles the page cache of a closed segment for a successor that is not in the cache yet."""
 
 import os
 from pathlib import Path

@@ -15,6 +15,8 @@ pub use writer::IndexWriter;
 
 /// A key and its value.
 pub type Entry = (Vec<u8>, Vec<u8>);
+/// An error describes the damage.
+pub type Result<T> = std::result::Result<T, String>;
 
 /// The first byte of each kind of key.
 const RECORDS: u8 = b'r';

@@ -10,7 +10,7 @@ from seriatim.auth._holders import Holders, Secret
 from seriatim.engine import Asset, Deposit, Engine, Rejected, tenant_owner
 from seriatim.engine.reference import ReferenceEngine
 from seriatim.engine.state.credentials import BindingStatus
-from seriatim.gateways.credentials.listing import ClientOwner, Listing
+from seriatim.gateways.credentials.client_changes import ClientOwner, Listing
 
 OWNER = tenant_owner("ACME")
 GOLDEN = Path(__file__).parents[1] / "golden" / "fix.toml"

@@ -22,8 +22,8 @@ from seriatim.engine import (
     tenant_owner,
 )
 from seriatim.engine.state.credentials import BindingStatus
+from seriatim.gateways.credentials.client_changes import ClientOwner
 from seriatim.gateways.credentials.lister import ClientLister
-from seriatim.gateways.credentials.listing import ClientOwner
 from seriatim.gateways.http.keys import hash_of
 from seriatim.venue.supervisor.services import GatewayProcess
 from tests.cluster.hosts import Hosts

@@ -91,7 +91,8 @@ class LiveVenue:
 def live_venue(folder: Path, aeron_dir: str, segment_bytes: int = 64 << 20, **settings) -> Iterator[LiveVenue]:
     """A node, and a recorder with its publisher. On exit both logs must equal those of a separate replay."""
     journal, stopped, hold, is_held = folder / "journal", Event(), Event(), Event()
-    common = {"journal": journal, "aeron_dir": aeron_dir, "segment_bytes": segment_bytes, "snapshot_every": 1_000}
+    common = {"journal": journal, "aeron_dir": aeron_dir, "segment_bytes": segment_bytes}
+    common["snapshot_every"] = settings.pop("snapshot_every", 1_000)
 
     def should_stop() -> bool:
         if hold.is_set():

@@ -11,6 +11,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from seriatim._core.session_index import RecordIndex
 from seriatim.config import RecorderConfig
 from seriatim.engine import EVENT, EventKind
 from seriatim.journal import EventLogDamaged
@@ -33,21 +34,24 @@ PAGE_BYTES = os.sysconf("SC_PAGE_SIZE")
 CLUSTER_ID, RECORDS, SESSIONS = b"a" * 16, 24, (3, 70)
 
 
-def append(writer: EventLogWriter, number: int) -> None:
+def append(writer: EventLogWriter, number: int, version: int = 1) -> None:
     """Append a record of two seqs, with an event for each session. Every eighth needs overflow pages."""
     seq, rows = 2 * number - 1, np.zeros(2 if number % 8 else 40, EVENT)
     rows["seq"], rows["number"], rows["kind"], rows["session"][:2] = seq, number, EventKind.ACCEPTED, SESSIONS
     record = encode_record(Record(number, seq, seq + 2, 5, 9, 1, 0, NO_EVENTS), rows, np.zeros(0))
     index = [(session, number) for session in SESSIONS]
     checkpoints = [] if number % 6 else session_entries(seq + 1, [(3, number, b"state %d" % number)])
-    writer.append(seq, record, index, index, [(seq + 1, 9, number)], attribution=b"%d" % seq, checkpoints=checkpoints)
+    keys = index if version == 1 else ()
+    writer.append(seq, record, keys, keys, [(seq + 1, 9, number)], attribution=b"%d" % seq, checkpoints=checkpoints)
+    if version == 2:
+        writer._append_entries(seq, [], RecordIndex((seq, seq + 2), 1, rows, index, [], b""))
 
 
-def write(folder: Path, numbers: range = range(1, RECORDS + 1)) -> Path:
+def write(folder: Path, numbers: range = range(1, RECORDS + 1), version: int = 1) -> Path:
     """Commit in steps, so that the file also has outdated pages. Return the segment."""
     with EventLogWriter(folder, cluster_id=CLUSTER_ID, segment_bytes=1 << 20) as writer:
         for number in numbers:
-            append(writer, number)
+            append(writer, number, version)
             if number % 2 == 0:
                 writer.commit()
     return segment_path(folder, 1)
@@ -75,7 +79,7 @@ QUERIES: list[Callable[[EventLog], object]] = [
     lambda log: [command for record in records(log) for command in log.with_commands(record.first_seq)[1]],
     lambda log: history(log, 3, 1),
     lambda log: history(log, 70, RECORDS),
-    lambda log: [log.of_command(70, number).rows["seq"].tolist() for number in (1, 13, RECORDS)],
+    lambda log: [log.of_command(3, number).rows["seq"].tolist() for number in (1, 13, RECORDS)],
     lambda log: [session_checkpoint(log, 3, event) for event in (6, 13, RECORDS)],
 ]
 
@@ -109,8 +113,9 @@ def check_damaged(folder: Path, expected: dict[int, object], damage: object) -> 
 
 
 @short_and_long("flips", 100, 3_000)
-def test_a_flipped_bit_changes_no_answer(tmp_path: Path, flips: int):
-    path, rng, noticed = write(tmp_path), random.Random(flips), 0
+@pytest.mark.parametrize("version", [1, 2])
+def test_a_flipped_bit_changes_no_answer(tmp_path: Path, flips: int, version: int):
+    path, rng, noticed = write(tmp_path, version=version), random.Random(flips), 0
     expected = answers(tmp_path)
     assert (len(expected), len(expected[4])) == (len(QUERIES), RECORDS)
     for offset in rng.choices(list(structure_offsets(path.read_bytes()[: used_bytes(path)])), k=flips):

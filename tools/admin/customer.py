@@ -22,7 +22,7 @@ from seriatim.errors import CommandRejected, ConfigError, FollowRefused, NoAnswe
 from seriatim.gateways.http.keys import hash_of
 from seriatim.tools.admin.credentials import NEW_SECRET, secret_in
 from seriatim.tools.admin.customer_file import customer_name, key_hash, read_customers
-from seriatim.tools.admin.execution import Action, plain, rejection_json, sends_command
+from seriatim.tools.admin.execution import Action, plain, raise_rejections, rejection_json, sends_command
 from seriatim.tools.options.param_types import Integer, NonEmptyPath
 from seriatim.tools.options.shared import option
 from seriatim.tools.output.tables import print_line
@@ -177,7 +177,4 @@ def _send(
         print(json.dumps({"done": not rejected, **counts, "rejected": rows}))
     else:
         print_line(f"{counts['changed']:,} {result}, {counts['unchanged']:,} unchanged, {len(rejected):,} rejected")
-        for each, error in rejected[:-1]:
-            click.echo(f"seriatim: {each.customer}: {error}", err=True)
-    for each, error in rejected[-1:]:
-        raise CommandRejected(f"{each.customer}: {error}", error.reason)
+    raise_rejections([(each.customer, error) for each, error in rejected[-1 if as_json else 0 :]])

@@ -10,6 +10,7 @@ from functools import wraps
 from pathlib import Path
 from typing import Any
 
+import click
 import numpy as np
 
 from seriatim.client._admin import administer, command_name
@@ -86,6 +87,14 @@ def execute(config: ClientConfig, command: Command, as_json: bool) -> None:
     with warn_on_interrupt():
         session, (notes, fields) = session_status(config, command), funds_notes(command, config)
     print_result(command, rows, session, as_json, notes, **fields)
+
+
+def raise_rejections(rejected: Sequence[tuple[str, CommandRejected]]) -> None:
+    """Print each rejection with the name that it concerns, except the last, which is raised."""
+    for name, error in rejected[:-1]:
+        click.echo(f"seriatim: {name}: {error}", err=True)
+    for name, error in rejected[-1:]:
+        raise CommandRejected(f"{name}: {error}", error.reason)
 
 
 def rejection_json(command: Command, error: CommandRejected) -> dict[str, Any]:

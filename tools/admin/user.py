@@ -10,7 +10,7 @@ from seriatim.config import ClientConfig
 from seriatim.engine import FieldOutOfRangeError, SetUserStatus, UserAction
 from seriatim.engine.values import owner_name
 from seriatim.errors import CommandRejected, SeriatimError
-from seriatim.tools.admin.execution import Action, execute, sends_command
+from seriatim.tools.admin.execution import Action, execute, raise_rejections, sends_command
 from seriatim.tools.admin.param_types import ID_MAX
 from seriatim.tools.admin.wallet_owners import WalletOwners
 from seriatim.tools.options.param_types import Integer
@@ -83,16 +83,15 @@ def status_command(action: UserAction) -> click.Command:
 def _send(action: UserAction, names: tuple[str, ...], config: ClientConfig, as_json: bool) -> None:
     """Raises CommandRejected at the end if one was rejected."""
     owners = WalletOwners(replace(config, timeout_s=min(config.timeout_s, LOOKUP_TIMEOUT_S)))
-    rejected = list[CommandRejected]()
+    rejected = list[tuple[str, CommandRejected]]()
     for name in names:
         try:
             execute(config, SetUserStatus(action, _resolved(name, owners)), as_json)
         except CommandRejected as error:
-            rejected.append(CommandRejected(f"{name}: {error}", error.reason) if names[1:] else error)
-    for error in rejected[:-1]:
-        click.echo(f"seriatim: {error}", err=True)
-    if rejected:
-        raise rejected[-1]
+            if len(names) == 1:
+                raise
+            rejected.append((name, error))
+    raise_rejections(rejected)
 
 
 def _resolved(name: str, owners: WalletOwners) -> str:

@@ -63,19 +63,19 @@ impl IndexWriterHandle {
     }
 
     fn append_part(&mut self, py: Python<'_>, chunks: Vec<Vec<u8>>, seqs: (u64, u64)) -> PyResult<Vec<Entry>> {
-        file_call(py, || self.0.append_part(&chunks, seqs.0..seqs.1))
+        file_call(py, || self.0.append_part(&chunks, seqs.0..seqs.1).map_err(io::Error::other))
     }
 }
 
 struct Stored<'a>(DerivedSegment<'a>);
 
 impl Segment for Stored<'_> {
-    fn first(&self, first: &[u8], last: &[u8]) -> io::Result<Option<Entry>> {
-        Ok(self.0.entries(first, last, 0)?.pop())
+    fn first(&self, first: &[u8], last: &[u8]) -> Result<Option<Entry>, String> {
+        Ok(self.0.entries(first, last, 0).map_err(|error| error.to_string())?.pop())
     }
 
-    fn read_parts(&self, key: &[u8], offset: usize, parts: &[Range<usize>], out: &mut Vec<u8>) -> io::Result<()> {
-        self.0.read_parts(key, offset, parts, out)
+    fn read_parts(&self, key: &[u8], offset: usize, parts: &[Range<usize>], out: &mut Vec<u8>) -> Result<(), String> {
+        self.0.read_parts(key, offset, parts, out).map_err(|error| error.to_string())
     }
 }
 
@@ -98,8 +98,9 @@ pub mod session_index {
         event: u64,
         bytes_max: usize,
     ) -> PyResult<Option<Batch<'py>>> {
-        let found =
-            segment.read(py, |segment| Anchor::new(session, anchor).read(&Stored(segment), event, bytes_max))?;
+        let found = segment.read(py, |segment| {
+            Anchor::new(session, anchor).read(&Stored(segment), event, bytes_max).map_err(io::Error::other)
+        })?;
         Ok(found.map(|found| {
             let (rows, mut events) = (rows_of::<EventRow>(&found.rows), Vec::new());
             let response =
@@ -118,6 +119,8 @@ pub mod session_index {
         anchor: [u8; 9],
         number: u64,
     ) -> PyResult<u64> {
-        segment.read(py, |segment| Anchor::new(session, anchor).record_of_command(&Stored(segment), number))
+        segment.read(py, |segment| {
+            Anchor::new(session, anchor).record_of_command(&Stored(segment), number).map_err(io::Error::other)
+        })
     }
 }

@@ -1,9 +1,8 @@
 //! Chunks: the stored form of a commit's runs.
 
 use super::run::Run;
-use super::{CHUNKS, Entry};
+use super::{CHUNKS, Entry, Result};
 use crate::encoding::{Decoder, Encoder};
-use std::io;
 use std::ops::Range;
 
 /// Fills one overflow page of 4 KiB. A larger run gets a chunk of its own.
@@ -77,7 +76,7 @@ pub struct Chunk<'a> {
 }
 
 impl<'a> Chunk<'a> {
-    pub fn decode(value: &'a [u8]) -> io::Result<Self> {
+    pub fn decode(value: &'a [u8]) -> Result<Self> {
         let decode = || {
             let (seq, rest) = value.split_first_chunk()?;
             let (crc, payload) = rest.split_first_chunk()?;
@@ -89,7 +88,7 @@ impl<'a> Chunk<'a> {
 }
 
 impl<'a> Iterator for Chunk<'a> {
-    type Item = io::Result<Run<'a>>;
+    type Item = Result<Run<'a>>;
 
     #[inline]
     fn next(&mut self) -> Option<Self::Item> {
@@ -100,6 +99,6 @@ impl<'a> Iterator for Chunk<'a> {
     }
 }
 
-pub fn damaged() -> io::Error {
-    io::Error::other("a chunk of the session index is missing, or does not match its checksum")
+pub fn damaged() -> String {
+    String::from("a chunk of the session index is missing, or does not match its checksum")
 }

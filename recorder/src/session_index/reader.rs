@@ -2,9 +2,8 @@
 
 use super::chunk::{self, Chunk};
 use super::run::{Positions, ROW_BYTES, Run, add_to_checksum};
-use super::{COMMANDS, Entry, RECORDS};
+use super::{COMMANDS, Entry, RECORDS, Result};
 use messages::{event_record_codec, message_header_codec};
-use std::io;
 use std::ops::Range;
 
 /// The offsets at which the rows and the commands begin in their values.
@@ -14,10 +13,10 @@ const COMMANDS_OFFSET: usize = size_of::<u32>();
 /// The storage of one segment.
 pub trait Segment {
     /// Returns the first entry from `first` to `last` inclusive.
-    fn first(&self, first: &[u8], last: &[u8]) -> io::Result<Option<Entry>>;
+    fn first(&self, first: &[u8], last: &[u8]) -> Result<Option<Entry>>;
 
     /// Appends ascending parts of a value to `out`, without verifying them. They count from `offset`.
-    fn read_parts(&self, key: &[u8], offset: usize, parts: &[Range<usize>], out: &mut Vec<u8>) -> io::Result<()>;
+    fn read_parts(&self, key: &[u8], offset: usize, parts: &[Range<usize>], out: &mut Vec<u8>) -> Result<()>;
 }
 
 /// The verified content of a session's consecutive runs of one epoch.
@@ -36,7 +35,7 @@ pub struct SessionRows {
 }
 
 impl SessionRows {
-    fn append(&mut self, segment: &impl Segment, run: &Run, positions: &Positions) -> io::Result<()> {
+    fn append(&mut self, segment: &impl Segment, run: &Run, positions: &Positions) -> Result<()> {
         let first_row = self.rows.len() / ROW_BYTES;
         self.indirect.extend(positions.indirect.iter().map(|(row, number)| (first_row + row, *number)));
         let mut checksum = 0;
@@ -47,14 +46,14 @@ impl SessionRows {
                 checksum = add_to_checksum(checksum, &out[start..][..part.len()]);
                 start += part.len();
             }
-            io::Result::Ok(())
+            Result::Ok(())
         };
         read(RECORDS, ROWS_OFFSET, &positions.rows, &mut self.rows)?;
         if !positions.commands.is_empty() {
             read(COMMANDS, COMMANDS_OFFSET, &positions.commands, &mut self.commands)?;
         }
         self.events.end = run.next_event;
-        let damage = || io::Error::other(format!("the record of seq {} does not match its checksum", run.record_seq));
+        let damage = || format!("the record of seq {} does not match its checksum", run.record_seq);
         (checksum == positions.checksum).then_some(()).ok_or_else(damage)
     }
 }
@@ -73,7 +72,7 @@ impl Anchor {
     }
 
     /// Reads the run with this event, and later ones up to `bytes_max`. Returns `None` if the window lacks the event.
-    pub fn read(&self, segment: &impl Segment, event: u64, bytes_max: usize) -> io::Result<Option<SessionRows>> {
+    pub fn read(&self, segment: &impl Segment, event: u64, bytes_max: usize) -> Result<Option<SessionRows>> {
         let (mut found, mut positions) = (None::<SessionRows>, Positions::default());
         self.visit(segment, event, |run| {
             positions.decode(run.body).ok_or_else(chunk::damaged)?;
@@ -94,7 +93,7 @@ impl Anchor {
     }
 
     /// Returns the first seq of the last record in which the session's commands begin at or before `number`.
-    pub fn record_of_command(&self, segment: &impl Segment, number: u64) -> io::Result<u64> {
+    pub fn record_of_command(&self, segment: &impl Segment, number: u64) -> Result<u64> {
         let mut record_seq = None;
         self.visit(segment, 0, |run| {
             if (1..=number).contains(&run.first_number) {
@@ -110,8 +109,8 @@ impl Anchor {
         &self,
         segment: &impl Segment,
         mut event: u64,
-        mut on_run: impl FnMut(&Run) -> io::Result<bool>,
-    ) -> io::Result<()> {
+        mut on_run: impl FnMut(&Run) -> Result<bool>,
+    ) -> Result<()> {
         let (mut seq, mut commits_left) = (self.first_seq, self.commits);
         while commits_left > 0 {
             let last_key = chunk::key(seq, chunk::END);

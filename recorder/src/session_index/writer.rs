@@ -2,9 +2,8 @@
 
 use super::chunk::{self, Chunk};
 use super::run::{RecordIndex, Run};
-use super::{BY_COMMAND, BY_EVENT, Entry, session_key};
+use super::{BY_COMMAND, BY_EVENT, Entry, Result, session_key};
 use sequencer::collections::by_session::BySession;
-use std::io;
 use std::ops::Range;
 
 /// The commits that an anchor covers. A longer window needs fewer anchors, and lengthens the search for a rare event.
@@ -32,12 +31,12 @@ impl IndexWriter {
     }
 
     /// Returns the entries for the records of `kept`, given the chunks of one commit of another segment.
-    pub fn append_part(&mut self, chunks: &[Vec<u8>], kept: Range<u64>) -> io::Result<Vec<Entry>> {
+    pub fn append_part(&mut self, chunks: &[Vec<u8>], kept: Range<u64>) -> Result<Vec<Entry>> {
         let (mut runs, mut seqs) = (Vec::new(), 0..0);
         for value in chunks {
             let chunk = Chunk::decode(value)?;
             seqs = chunk.seqs.start.max(kept.start)..chunk.seqs.end.min(kept.end);
-            runs.append(&mut chunk.collect::<io::Result<_>>()?);
+            runs.append(&mut chunk.collect::<Result<_>>()?);
         }
         runs.retain(|run| kept.contains(&run.record_seq));
         Ok(if seqs.is_empty() { Vec::new() } else { self.commit(seqs, &runs) })

@@ -181,6 +181,11 @@ def holder_id(digest: bytes) -> str:
     return digest[1 : 1 + ID_BYTES].hex()
 
 
+def with_reuses_of(present: bytes, digest: bytes) -> bytes:
+    """A `SecretDigest` with the count of reuses of the `present` one."""
+    return present[:1] + digest[1:]
+
+
 def _fingerprint(secret: Secret) -> str:
     return digest_of("held", secret.text)[:16].hex()
 

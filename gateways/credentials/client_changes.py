@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from seriatim._common.deltas import DerivedTable, changes_between
-from seriatim.auth._holders import Holders, Secret, holder_id
+from seriatim.auth._holders import Holders, Secret, holder_id, with_reuses_of
 from seriatim.engine import FieldOutOfRangeError, tenant_owner
 from seriatim.engine.customers import ListClient
 from seriatim.engine.state.credentials import NO_SECRET, UNCLAIMED, Binding, BindingStatus, Credentials
@@ -90,7 +90,7 @@ class Listing:
             others = () if self.clients[name].user else self.holders.digests_of_others(each.owner, bound)
             commands |= {ListClient(each.alias, each.owner, other, self.id, listed=False): "" for other in others}
             if name in self._returned and holder_id(bound) == holder_id(each.secret):
-                commands[replace(each, secret=each.secret[:1] + bound[1:])] = name  # with the present count of reuses
+                commands[replace(each, secret=with_reuses_of(each.secret, bound))] = name
             commands[each] = name
         return commands
 

@@ -1,0 +1,127 @@
+"""Snapshots, checkpoints and large queries are encoded in a forked child, while the follower continues."""
+
+import os
+import pickle
+import resource
+import signal
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+from seriatim import Client, ClientConfig, EventLog, RecorderConfig
+from seriatim._common.log import Log
+from seriatim._core.follower import Capture
+from seriatim.engine import NewOrder, Side
+from seriatim.journal import JournalReader
+from seriatim.journal.format.layout import scan, snapshot_path
+from seriatim.marketdata import MarketReplica, PublisherConfig, Receiver
+from seriatim.marketdata.settings import feed_of
+from seriatim.recorder.builder import snapshot_schedule
+from seriatim.recorder.builder.snapshot_schedule import SnapshotSchedule
+from seriatim.recorder.event_log.checkpoints import session_checkpoint
+from seriatim.recorder.ledger import LedgerReplica
+from seriatim.sequencer.replica import Replica
+from seriatim.tools.synthetic import limit_orders
+from tests.bus.bus_help import instrument, send_all
+from tests.recorder.recorder_help import caught_up, running
+from tests.recorder.test_live_follower import live_venue
+from tests.waiting import TIMEOUT_S, wait_for
+
+ORDERS = 52_000
+"""Enough for every kind of read to fork."""
+
+
+def rest(client: Client, count: int) -> None:
+    orders = limit_orders(count)
+    orders["instrument"], orders["side"], orders["quantity"] = 1, Side.BUY, 5
+    orders["price"] = 100 - np.arange(count) % 50
+    send_all(client, orders)
+
+
+def children(pid: int) -> set[int]:
+    return {int(child) for child in Path(f"/proc/{pid}/task/{pid}/children").read_text().split()}
+
+
+def test_large_reads_run_in_a_child_and_equal_those_of_a_replay(tmp_path: Path, aeron_dir: str):
+    config = ClientConfig(aeron_dir=aeron_dir, recorder="aeron:ipc", timeout_s=TIMEOUT_S)
+    with live_venue(tmp_path, aeron_dir, snapshot_every=0) as venue, Client(config, name="maker") as maker:
+        rest(maker, ORDERS)
+        venue.await_shared()
+        replica, market, cluster_id = venue.recorder._replica, venue.publisher._market, bytes(16)
+        expected = [replica.save(cluster_id), market.save(cluster_id)]
+        capture = Capture.snapshots(replica.release(), cluster_id, [replica._attachment, market._attachment])
+        venue.client.call(NewOrder(1, 1, Side.SELL, quantity=7, price=100))  # the child waits on its full pipe
+        with Receiver(aeron_dir=aeron_dir) as receiver:
+            venue.await_books(receiver)
+        assert capture.take(0, 2) == expected
+        with EventLog(tmp_path / "log") as log:
+            wait_for(lambda: log.next_seq > venue.end_seq)
+            stored = session_checkpoint(log, maker.session, 2 * ORDERS)
+        faults = resource.getrusage(resource.RUSAGE_CHILDREN).ru_minflt
+        orders = maker.orders()[0]
+        assert resource.getrusage(resource.RUSAGE_CHILDREN).ru_minflt > faults
+        assert len(orders) == ORDERS - 1
+        assert orders[orders["average_price"] != 0][["filled", "average_price"]].tolist() == [(2, 100.0)]
+    assert stored.last_event >= 2 * 16_384
+    with JournalReader(tmp_path / "journal") as reader, LedgerReplica() as replayed:
+        while replayed.last_event(maker.session) < stored.last_event:
+            replayed.apply(reader.step().data)
+        assert replayed.ledger.checkpoint(maker.session) == stored.data
+
+
+def test_recorder_and_publisher_save_one_capture(tmp_path: Path, aeron_dir: str):
+    with live_venue(tmp_path, aeron_dir) as venue:
+        wait_for(lambda: venue.publisher.snapshots._host)
+        venue.trade(1, 1_900)
+        wait_for(lambda: venue.recorder.snapshots.taken and venue.publisher.snapshots.taken)
+    (index,) = scan(tmp_path / "journal").snapshots
+    with JournalReader(tmp_path / "journal") as reader, MarketReplica(feed_of(reader.meta.cluster_id)) as market:
+        while market.state.index < index:
+            market.apply_with_packets(reader.step().data)
+        assert snapshot_path(tmp_path / "public", index).read_bytes() == market.save(reader.meta.cluster_id)
+
+
+@pytest.mark.system
+def test_a_child_holds_no_file_and_its_death_costs_one_snapshot(tmp_path: Path, aeron_dir: str):
+    journal, options = tmp_path / "journal", ("--snapshot-every", "1", "--segment-mib", "256")
+    with running(tmp_path, aeron_dir, is_recorded=False), Client(ClientConfig(aeron_dir=aeron_dir)) as client:
+        client.call(instrument())
+        rest(client, ORDERS)
+        with caught_up(journal, tmp_path / "log", aeron_dir, *options) as recorder:
+
+            def kill_a_child() -> list:
+                client.call(instrument())
+                for child in children(recorder.process.pid):
+                    with suppress(FileNotFoundError, ProcessLookupError):
+                        if os.listdir(f"/proc/{child}/fd") == ["0"]:
+                            os.kill(child, signal.SIGKILL)
+                return recorder.logged("snapshot failed")
+
+            assert "has died" in wait_for(kill_a_child)[0]["error"]
+            newest = max(scan(journal).snapshots)
+            wait_for(lambda: [client.call(instrument()), max(scan(journal).snapshots) > newest][-1])
+
+
+@pytest.mark.parametrize("kind", [RecorderConfig, PublisherConfig])
+@pytest.mark.parametrize(
+    ("given", "snapshot_bytes", "due_commands", "due_bytes"),
+    [
+        ({}, 1_000, 250_000, 32_000_000),
+        ({}, 16_000_000, 2_000_000, 256_000_000),
+        ({"snapshot_every": 250_000}, 16_000_000, 250_000, None),
+    ],
+)
+def test_only_the_default_interval_follows_the_sizes(
+    *, tmp_path: Path, monkeypatch, kind, given, snapshot_bytes, due_commands, due_bytes
+):
+    monkeypatch.setattr(snapshot_schedule, "PAUSE_FACTOR", 0)
+    config = replace(pickle.loads(pickle.dumps(kind(journal=tmp_path / "j", log=tmp_path / "log", **given))))
+    with Replica() as replica, SnapshotSchedule(tmp_path, config.snapshot_every, bytes(16), 0, Log("test")) as schedule:
+        schedule.take(replica)
+    schedule._snapshot_bytes, schedule.block_bytes = snapshot_bytes, (due_bytes or 10**12) - 1
+    assert [schedule.is_due(due_commands - 1), schedule.is_due(due_commands)] == [False, True]
+    schedule.block_bytes += 1
+    assert schedule.is_due(1) == (due_bytes is not None)
