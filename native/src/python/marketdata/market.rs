@@ -2,7 +2,7 @@
 
 use crate::forked::{self, Job};
 use crate::python::buffer::{Buffer, row_bytes, slice_bytes};
-use crate::python::call::{ForkAwareMutex, detached, lock};
+use crate::python::call::{ForkAwareMutex, catch_panic, detached, lock};
 use crate::python::replica::ReplicaHandle;
 use crate::sequencer::replica::{apply_block, loaded_replica};
 use engine::command::Side;
@@ -60,7 +60,7 @@ impl Market {
         mut on_frame: impl FnMut(&SequencedFrame, &Replica),
     ) -> Result<(), Error> {
         let (mut built, mut generation) = (Ok(()), replica.generation());
-        let applied = apply_block(replica, block, |frame, replica| {
+        apply_block(replica, block, |frame, replica| {
             on_frame(frame, replica);
             let (seq, time_ns, logic_version) = (frame.seq, frame.time_ns, replica.logic_version());
             let begins_generation = std::mem::replace(&mut generation, replica.generation()) != generation;
@@ -70,9 +70,8 @@ impl Market {
             if self.events.len() >= Builder::PREFETCH_EVENTS {
                 built = built.and_then(|()| self.build());
             }
-        });
-        let built = built.and_then(|()| self.build());
-        applied?;
+        })?;
+        let built = catch_panic(|| Ok(built.and_then(|()| self.build())))?;
         let (builder, packets) = (&mut self.builder, &mut self.packets);
         if let Err(InconsistentEvent { seq, index, error }) = built {
             let message = format!("event {index} of seq {seq} contradicts the public book ({error:?}): report it");

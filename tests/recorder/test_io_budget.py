@@ -1,0 +1,54 @@
+"""Bounds on the bytes and the system calls that a command costs a node and a recorder."""
+
+import random
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+from seriatim import Client, ClientConfig, NodeConfig, Recorder, RecorderConfig
+from seriatim.sequencer.node import Node
+from tests.bus.bus_help import NO_IDLE_TICKS_NS, flow, instrument, send_all
+from tests.io_counts import counting_io
+from tests.waiting import TIMEOUT_S
+
+COMMANDS, BATCH = 100_000, 1_000
+
+
+def send_orders(client: Client) -> None:
+    for batch in np.split(flow(1, COMMANDS), COMMANDS // BATCH):
+        send_all(client, batch)
+
+
+def send_messages(client: Client) -> None:
+    rng = random.Random(1)
+    for _ in range(COMMANDS // BATCH):
+        client.publish_many("topic", [rng.randbytes(288) for _ in range(BATCH)])
+
+
+@pytest.mark.parametrize(("send", "node_bytes", "recorder_bytes"), [(send_orders, 150, 300), (send_messages, 900, 550)])
+def test_bytes_written_and_system_calls(tmp_path: Path, aeron_dir: str, send, node_bytes: int, recorder_bytes: int):
+    """A node writes each block twice: to the write-ahead log, and to a segment."""
+    settings = {"journal": tmp_path / "journal", "aeron_dir": aeron_dir}
+    with (
+        Node(NodeConfig(own_driver=False, tick_interval_ns=NO_IDLE_TICKS_NS, **settings)) as node,
+        Client(ClientConfig(aeron_dir=aeron_dir, timeout_s=TIMEOUT_S)) as client,
+    ):
+        client.call(instrument())
+        assert node._writer.wait_prepared(2, TIMEOUT_S)
+        with counting_io("self") as counts:
+            send(client)
+            blocks = node._writer.checkpoint()
+            assert node._writer.wait_prepared(2, TIMEOUT_S)
+    print(counts, blocks)
+    # The number of blocks depends on timing. Each may leave most of a page empty in both files.
+    assert counts["wchar"] < COMMANDS * node_bytes + blocks * 2 * 4_096
+    assert counts["syscr"] + counts["syscw"] < 5 * blocks + 1_000
+    with (
+        Recorder(RecorderConfig(log=tmp_path / "log", snapshot_every=0, **settings)) as recorder,
+        counting_io("self") as counts,
+    ):
+        recorder.catch_up()
+    print(counts)
+    assert counts["wchar"] < COMMANDS * recorder_bytes
+    assert counts["syscr"] + counts["syscw"] < 10 * blocks + 2_000
