@@ -600,7 +600,7 @@ class LogBuilder(ABC, Generic[S]):
             self._housekeeping(now)
         self.snapshots.block_bytes = self._replayed_bytes + committer.backlog.block_bytes
         if not (committer.is_committing or committer.is_disk_full) and self.snapshots.is_due(self._seq):
-            self.snapshots.take(self._replica, committer.begin)
+            self.snapshots.take(self._replica, self._follower.agent, committer.begin)
         elif committer.is_due(self._commit_due_s):
             committer.begin()
         if recorded and self.read_pause_s and self._caught_up and self._reads_journal and not served:

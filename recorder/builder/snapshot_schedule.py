@@ -12,7 +12,7 @@ from threading import Lock
 
 from seriatim._common.closeable import Closeable
 from seriatim._common.limits import AdaptiveInterval
-from seriatim._core.follower import Capture
+from seriatim._core.follower import Agent, Capture
 from seriatim.errors import SnapshotRefused
 from seriatim.journal import JournalError
 from seriatim.journal.storage.claims import WarningLogger
@@ -20,8 +20,8 @@ from seriatim.sequencer.recovery.snapshot_store import HISTORY_BYTES_PER_COMMAND
 from seriatim.sequencer.replica import Replica, read_state
 
 PAUSE_FACTOR = 20
-"""With a fixed interval, the pause after a snapshot, as a multiple of its duration. The pause
-ends early after `history_interval` commands, so that a point-in-time query never needs a long replay.
+"""With a fixed interval, the pause after a snapshot, as a multiple of its duration. The pause ends early after
+`history_interval` commands, so that a point-in-time query never needs a long replay.
 """
 BYTES_PER_COMMAND = 128
 """With an adaptive interval, this much of the journal counts as a command, if that gives more."""
@@ -88,12 +88,17 @@ class SnapshotSchedule(Closeable):
         """Make the next snapshot due at once, unless snapshots are disabled."""
         self._is_requested = True
 
-    def take(self, replica: Replica, begin_commit: Callable[[], Future[None] | None] = lambda: None) -> None:
-        """Capture the replica, and write it in the background. It waits for a commit, so that it is never ahead of the
-        log.
+    def take(
+        self,
+        replica: Replica,
+        agent: Agent | None = None,
+        begin_commit: Callable[[], Future[None] | None] = lambda: None,
+    ) -> None:
+        """Capture the replica, which an `agent` may be advancing, and write it in the background. It waits for a
+        commit, so that it is never ahead of the log.
         """
         self._started_at, shared, self._shared = time.monotonic(), self._shared, None
-        capture, part = (self._capture(replica), 0) if shared is None else (shared, 1)
+        capture, part = (self._capture(replica, agent), 0) if shared is None else (shared, 1)
         state, commit = read_state(capture.state), begin_commit()
         self._last_seq, self._last_block_bytes, self._is_requested = state.seq, self.block_bytes, False
 
@@ -106,11 +111,12 @@ class SnapshotSchedule(Closeable):
 
         self._pending_write = self._executor.submit(store)
 
-    def _capture(self, replica: Replica) -> Capture:
+    def _capture(self, replica: Replica, agent: Agent | None) -> Capture:
         with self._guest_lock:
             guest = self._guest
             replicas = [replica] if guest is None else [replica, guest[1]]
-            capture = Capture.snapshots(replica.release(), self._cluster_id, [each._attachment for each in replicas])
+            native, attachments = replica.release(), [each._attachment for each in replicas]
+            capture = Capture.snapshots(agent or Agent(native), native, self._cluster_id, attachments)
             if guest is not None:
                 guest[0]._shared = capture
             return capture

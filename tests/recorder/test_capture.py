@@ -22,6 +22,7 @@ from seriatim.marketdata.settings import feed_of
 from seriatim.recorder.builder import snapshot_schedule
 from seriatim.recorder.builder.snapshot_schedule import SnapshotSchedule
 from seriatim.recorder.event_log.checkpoints import session_checkpoint
+from seriatim.recorder.event_log.segment_file import record_header
 from seriatim.recorder.ledger import LedgerReplica
 from seriatim.sequencer.replica import Replica
 from seriatim.tools.synthetic import limit_orders
@@ -49,10 +50,12 @@ def test_large_reads_run_in_a_child_and_equal_those_of_a_replay(tmp_path: Path, 
     config = ClientConfig(aeron_dir=aeron_dir, recorder="aeron:ipc", timeout_s=TIMEOUT_S)
     with live_venue(tmp_path, aeron_dir, snapshot_every=0) as venue, Client(config, name="maker") as maker:
         rest(maker, ORDERS)
+        venue.client.call(instrument())  # it leaves a record open
         venue.await_shared()
         replica, market, cluster_id = venue.recorder._replica, venue.publisher._market, bytes(16)
         expected = [replica.save(cluster_id), market.save(cluster_id)]
-        capture = Capture.snapshots(replica.release(), cluster_id, [replica._attachment, market._attachment])
+        agent, attachments = venue.recorder._follower.agent, [replica._attachment, market._attachment]
+        capture = Capture.snapshots(agent, replica.release(), cluster_id, attachments)
         venue.client.call(NewOrder(1, 1, Side.SELL, quantity=7, price=100))  # the child waits on its full pipe
         with Receiver(aeron_dir=aeron_dir) as receiver:
             venue.await_books(receiver)
@@ -65,7 +68,9 @@ def test_large_reads_run_in_a_child_and_equal_those_of_a_replay(tmp_path: Path, 
         assert resource.getrusage(resource.RUSAGE_CHILDREN).ru_minflt > faults
         assert len(orders) == ORDERS - 1
         assert orders[orders["average_price"] != 0][["filled", "average_price"]].tolist() == [(2, 100.0)]
-    assert stored.last_event >= 2 * 16_384
+    for folder in tmp_path / "log", tmp_path / "public":  # a restore can cut them only between two records
+        assert record_header(folder, 1, capture.state.seq).next_seq == capture.state.seq + 1
+    assert stored.last_event > 20_000, "a checkpoint that is too large for the follower's thread"
     with JournalReader(tmp_path / "journal") as reader, LedgerReplica() as replayed:
         while replayed.last_event(maker.session) < stored.last_event:
             replayed.apply(reader.step().data)

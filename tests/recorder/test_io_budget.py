@@ -40,7 +40,6 @@ def test_bytes_written_and_system_calls(tmp_path: Path, aeron_dir: str, send, no
             send(client)
             blocks = node._writer.checkpoint()
             assert node._writer.wait_prepared(2, TIMEOUT_S)
-    print(counts, blocks)
     # The number of blocks depends on timing. Each may leave most of a page empty in both files.
     assert counts["wchar"] < COMMANDS * node_bytes + blocks * 2 * 4_096
     assert counts["syscr"] + counts["syscw"] < 5 * blocks + 1_000
@@ -49,6 +48,5 @@ def test_bytes_written_and_system_calls(tmp_path: Path, aeron_dir: str, send, no
         counting_io("self") as counts,
     ):
         recorder.catch_up()
-    print(counts)
     assert counts["wchar"] < COMMANDS * recorder_bytes
     assert counts["syscr"] + counts["syscw"] < 10 * blocks + 2_000

@@ -60,8 +60,12 @@ class Capture:
     """The encoded parts of the state at one position. For a replica on a ring, a forked child encodes them."""
 
     @staticmethod
-    def snapshots(replica: Replica, cluster_id: bytes, attachments: Sequence[Ledger | Market | None]) -> Capture:
-        """Capture one snapshot for each attachment, with one encoding of the engine. A ledger must come first."""
+    def snapshots(
+        agent: Agent, replica: Replica, cluster_id: bytes, attachments: Sequence[Ledger | Market | None]
+    ) -> Capture:
+        """Capture one snapshot for each attachment, with one encoding of the engine. A ledger must come first.
+        The records of the `agent` end at that position.
+        """
 
     @property
     def state(self) -> State: ...

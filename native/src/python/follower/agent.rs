@@ -56,6 +56,17 @@ impl Agent {
         self.resumed.wait_while(lock(&self.outputs), is_paused).unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Seals the open records of both logs, and runs `call` at that position.
+    pub fn between_records<T>(&self, call: impl FnOnce() -> T) -> T {
+        self.pauses.fetch_add(1, Ordering::SeqCst); // or a busy follower could keep the lock
+        let outputs = lock(&self.outputs);
+        self.pauses.fetch_sub(1, Ordering::SeqCst);
+        self.resumed.notify_all();
+        outputs.events.iter().for_each(|output| output.get().seal());
+        outputs.market.iter().for_each(|output| output.get().seal());
+        call()
+    }
+
     /// Executes blocks of one epoch. Market data is sent first, because it is the most urgent.
     fn execute_run(&self, outputs: &Outputs, blocks: &[u8]) -> Result<(), Error> {
         let mut events = outputs.events.as_ref().map(|output| output.get().lock());

@@ -1,12 +1,13 @@
 //! Snapshots and checkpoints, captured at one position while the follower continues. See [`crate::forked`].
 
+use super::agent::Agent;
 use crate::engine::instruments::RowWithMinimums;
 use crate::forked::{Job, Parts};
 use crate::python::buffer::slice_bytes;
 use crate::python::call::{detached, lock};
 use crate::python::ledger::{FixLedger, LedgerHandle};
 use crate::python::marketdata::MarketHandle;
-use crate::python::replica::ReplicaHandle;
+use crate::python::replica::{ReplicaHandle, closed};
 use crate::sequencer::replica::State;
 use pyo3::prelude::*;
 use sequencer::replica::Replica;
@@ -58,12 +59,14 @@ impl Capture {
     #[staticmethod]
     fn snapshots(
         py: Python<'_>,
+        agent: &Agent,
         replica: &ReplicaHandle,
         cluster_id: ClusterId,
         attachments: Vec<Option<Attachment>>,
     ) -> PyResult<Self> {
-        let forks = replica.is_live();
-        replica.call(py, |replica| {
+        let capture = || {
+            let (forks, replica) = (replica.is_live(), replica.lock());
+            let replica = replica.as_deref().ok_or_else(closed)?;
             let locked = Vec::from_iter(attachments.iter().map(|attachment| match attachment {
                 Some(Attachment::Ledger(ledger)) => {
                     let mut ledger = ledger.get().lock();
@@ -81,7 +84,9 @@ impl Capture {
                     market.as_ref().map(|market| market.save(&snapshot)).unwrap_or(snapshot)
                 }))
             }))
-        })
+        };
+        // After a restore a log is cut between two records, and must still reach the newest valid snapshot.
+        detached(py, || agent.between_records(capture))
     }
 
     fn take(&self, py: Python<'_>, start: usize, end: usize) -> PyResult<Parts> {

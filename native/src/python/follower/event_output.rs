@@ -146,6 +146,10 @@ impl EventOutput {
         LockedOutput(self, lock(&self.state))
     }
 
+    pub fn seal(&self) {
+        self.lock().begin_run(None).seal();
+    }
+
     pub fn backlog(&self) -> &Backlog {
         self.backlog.get()
     }

@@ -108,6 +108,10 @@ impl MarketOutput {
         LockedOutput(self, lock(&self.state))
     }
 
+    pub fn seal(&self) {
+        lock(&self.state).seal(self.backlog());
+    }
+
     pub fn backlog(&self) -> &Backlog {
         self.backlog.get()
     }
