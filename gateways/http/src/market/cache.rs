@@ -33,7 +33,8 @@ impl MarketCache {
     /// Consumes the updates that the receiver has applied since the last call. `received` counts everything that has
     /// arrived from the publisher.
     pub fn follow(&mut self, receiver: &mut Receiver, received: u64, now_ns: i64) {
-        receiver.updates().iter().for_each(|update| self.apply(update, receiver.book()));
+        let seen = self.change_counter;
+        receiver.updates().iter().for_each(|update| self.apply(update, receiver.book(), seen));
         receiver.drop_updates(receiver.updates().len());
         self.feed = receiver.feed().unwrap_or(0);
         self.number = receiver.next_number().saturating_sub(1);
@@ -41,7 +42,8 @@ impl MarketCache {
         self.has_books |= self.health.is_current();
     }
 
-    fn apply(&mut self, update: &Update, book: &Book) {
+    /// No reader has seen a change after number `seen`, so each instrument needs only one.
+    fn apply(&mut self, update: &Update, book: &Book, seen: u64) {
         if matches!(update.kind, LISTED | SNAPSHOT) {
             self.inherit_trades(update.instrument, book);
         }
@@ -54,7 +56,9 @@ impl MarketCache {
         }
         // A bust under a retired id also changes the trades and statistics of the later ones.
         for &Listing { instrument, .. } in book.with_successors(update.instrument) {
-            self.mark_changed(instrument);
+            if self.change_by_instrument.get(instrument as usize).is_none_or(|change| *change <= seen) {
+                self.mark_changed(instrument);
+            }
             if let Some(trade) = trade
                 && let Some(trades) = self.trades.get_mut(&instrument)
             {
