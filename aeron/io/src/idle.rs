@@ -15,9 +15,12 @@ const WOKEN_PARK_MIN: Duration = Duration::from_micros(50);
 const SPARSE_PARK: Duration = Duration::from_micros(200);
 /// Work count in one duty cycle that indicates a backlog rather than a single awaited message.
 pub const BACKLOG_WORK: usize = 256;
-/// Number of parks after a backlog, even in a hot loop. A yielding loop looks busy to the scheduler, which then
+/// Number of parks after a backlog in a hot loop. A yielding loop looks busy to the scheduler, which then
 /// leaves all producers on one core: parking raised throughput from 2.4 to 2.9 M commands/s.
-const BACKLOG_PARKS: u32 = 200;
+const HOT_BACKLOG_PARKS: u32 = 200;
+/// The same for other loops. It bridges the gaps of a steady backlog. After a single one, more would only take
+/// processor time from a busy machine.
+const BACKLOG_PARKS: u32 = 8;
 const BACKLOG_PARK_MAX: Duration = Duration::from_micros(50);
 
 /// The idle strategy of one event loop.
@@ -81,7 +84,7 @@ impl IdleStrategy {
             self.idle_cycles = if std::mem::take(&mut self.is_sparse) { SPINS + YIELDS } else { self.first_idle_cycle };
             self.park = PARK_MIN;
             if work >= BACKLOG_WORK {
-                self.backlog_parks = BACKLOG_PARKS;
+                self.backlog_parks = if self.hot { HOT_BACKLOG_PARKS } else { BACKLOG_PARKS };
             }
         } else {
             self.idle_up_to(self.park_max);
