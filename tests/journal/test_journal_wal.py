@@ -289,10 +289,13 @@ def test_the_appender_of_a_closed_writer_raises(folder: Path):
         appender.request_checkpoint()
 
 
-@pytest.mark.parametrize(("messages", "checkpointed"), [(17, 0), (18, 1)])
-def test_a_block_over_512_kib_is_written_only_once_even_if_a_record_could_hold_it(
-    folder: Path, messages: int, checkpointed: int
+@pytest.mark.parametrize(("messages", "count", "checkpointed"), [(17, 10, 0), (34, 4, 0), (34, 6, 6)])
+def test_a_block_over_512_kib_bypasses_the_wal_only_if_checkpoints_lag(
+    folder: Path, messages: int, count: int, checkpointed: int
 ):
+    """The WAL has 8 MiB, and nobody checkpoints it."""
     with wal_writer(folder, segment_bytes=32 << 20) as writer:
-        fill(writer, 1, **LARGE | {"messages": messages})
+        fill(writer, count, **LARGE | {"messages": messages})
         assert last_checkpointed(folder) == checkpointed
+        crashed = crash_copy(folder)
+    assert indices(crashed) == list(range(1, count + 1))

@@ -1,5 +1,6 @@
 //! A single node's writer of the write-ahead log. Each record holds one block, which is committed once it is durable.
 
+use crate::bypass::Bypass;
 use crate::files::WalFiles;
 use journal::record::HardState;
 use journal::ring::{PUBLISHED_BLOCKS_MAX, Record, Ring};
@@ -8,12 +9,10 @@ use std::io::{self, ErrorKind};
 use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// A checkpoint is requested when this much of the ring is in use. Appends continue until it is three quarters full.
 const CHECKPOINT_PERCENT: u64 = 25;
-/// A larger block goes directly to a segment: writing it twice costs large messages a quarter of their throughput.
-const STORED_BYTES_MAX: usize = 512 * 1024;
 
 /// Appends blocks in one thread, while another may checkpoint them.
 pub struct Appender {
@@ -38,6 +37,7 @@ struct State {
     failure: Option<io::Error>,
     /// The value of `checkpointed` at the last request for a checkpoint.
     requested_at: Option<u64>,
+    bypass: Bypass,
 }
 
 #[derive(Clone, Copy)]
@@ -50,7 +50,8 @@ impl Appender {
     /// Creates an empty log after `end` from the zero-filled file `wal.new`. `salt` must be random and secret.
     pub fn create(folder: &Path, salt: u64, end: LogEnd) -> io::Result<Self> {
         let (files, ring) = WalFiles::create(folder, salt, &end)?;
-        let state = State { ring, end, record: Record::default(), pending: None, failure: None, requested_at: None };
+        let (record, pending, failure, requested_at, bypass) = Default::default();
+        let state = State { ring, end, record, pending, failure, requested_at, bypass };
         Ok(Self {
             files,
             state: Mutex::new(state),
@@ -62,7 +63,7 @@ impl Appender {
     }
 
     /// Writes and flushes a block in its stored form; `block_bytes` is its unpacked size. Returns false if it does not
-    /// continue the log, is too large, or needs a checkpoint first.
+    /// continue the log, is too large, needs a checkpoint first, or should bypass the ring.
     pub fn append(&self, stored: &[u8], block_bytes: usize) -> io::Result<bool> {
         let state = &mut *lock(&self.state);
         self.finish_pending(state)?;
@@ -71,7 +72,7 @@ impl Appender {
         let has_slot = |end: &LogEnd| end.index <= checkpointed + PUBLISHED_BLOCKS_MAX;
         let Some(end) = state.end.after(stored).filter(has_slot) else { return Ok(false) };
         let hard_state = HardState { term: end.term, commit: end.index, ..HardState::default() };
-        if stored.len() > STORED_BYTES_MAX
+        if state.bypass.takes(stored.len(), state.ring.used_percent(), Instant::now)
             || !state.ring.append(hard_state, end.index, [stored].into_iter(), &mut state.record)
         {
             return Ok(false);
@@ -132,7 +133,9 @@ impl Appender {
 
     /// Continues after blocks that were committed directly to a segment, following a checkpoint of all earlier ones.
     pub fn continue_after(&self, end: LogEnd) {
-        lock(&self.state).end = end;
+        let state = &mut *lock(&self.state);
+        state.end = end;
+        state.bypass.extend(Instant::now());
         self.checkpointed(end.index);
     }
 
