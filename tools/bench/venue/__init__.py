@@ -31,7 +31,7 @@ SECONDS_MAX = 3_600
 LATENCY_FIELDS = {"acks": "round_trip_us", "receiver": "market_data_after_ack_us", "follower": "follower_after_ack_us"}
 
 
-def measure(nodes: int, rate: int, seconds: float, folder: Path) -> dict[str, Any]:
+def measure(nodes: int, rate: int, seconds: float, folder: Path, sessions: int = SESSIONS) -> dict[str, Any]:
     """Run the benchmark with its logs in `folder`."""
     check_space(folder)
     with closing(PageWriter(folder / "flush")) as disk:
@@ -41,12 +41,12 @@ def measure(nodes: int, rate: int, seconds: float, folder: Path) -> dict[str, An
         click.echo(f"{name}: starting", err=True)
         os.sync()  # so that an earlier run's writes do not count against this one
         with scratch_folder(PREFIX, folder.resolve()) as scratch, run(scratch, nodes) as system:
-            results[name] = measure_system(name, system, rate, seconds)
+            results[name] = measure_system(name, system, rate, seconds, sessions)
     sustained, bare_sustained = (each["sustained_per_second"] for each in results.values())
     p50_us, bare_p50_us = (each["round_trip_us"]["p50"] for each in results.values())
     return {
         "nodes": nodes,
-        "sessions": SESSIONS,
+        "sessions": sessions,
         "instruments": INSTRUMENTS,
         "resting_orders": RESTING,
         "fixed_per_second": rate,
@@ -60,13 +60,13 @@ def measure(nodes: int, rate: int, seconds: float, folder: Path) -> dict[str, An
     }
 
 
-def measure_system(name: str, system: System, rate: int, seconds: float) -> dict[str, Any]:
+def measure_system(name: str, system: System, rate: int, seconds: float, sessions: int) -> dict[str, Any]:
     """Fill the books, time the orders at `rate`, and search for the rate that is sustained for `seconds`."""
-    venue, (opening, flow) = system.venue, generate(RESTING)
+    venue, (opening, flow) = system.venue, generate(RESTING, sessions)
     venue.administer(*(terms(1 + index) for index in range(INSTRUMENTS)))
     wait_prepared(venue.cluster.leader().journal if venue.cluster else venue.journal)
     with Link(venue_config(**system.connection, timeout_s=20.0)) as link:
-        trials = Trials(system, link.sessions(SESSIONS))
+        trials = Trials(system, link.sessions(sessions))
         while opening.sent < RESTING:
             trials.run(opening, RATE_FIRST, (RESTING - opening.sent) / RATE_FIRST)
         trials.events[EventKind.ACCEPTED] = 0
@@ -121,8 +121,9 @@ def per_order_us(cpu_s: dict[str, float], trial: Trial) -> dict[str, float]:
     help="Orders per second while latency is measured.",
 )
 @option("--seconds", type=Number(0.5, SECONDS_MAX), default=60, help="Time for which a rate must be sustained.")
+@option("--sessions", type=Integer(2, RESTING), default=SESSIONS, help="Sessions that share the orders.")
 @benchmark("a whole venue")
-def command(*, nodes: int, rate: int, seconds: float, folder: Path) -> dict[str, Any]:
+def command(*, nodes: int, rate: int, seconds: float, sessions: int, folder: Path) -> dict[str, Any]:
     """Measure the venue that `seriatim up` runs: nodes, recorders, publishers and gateways.
 
     Many sessions send mostly cancels and replaces to deep books, on a fixed schedule. Reports the round trip, the
@@ -135,4 +136,4 @@ def command(*, nodes: int, rate: int, seconds: float, folder: Path) -> dict[str,
       seriatim bench venue --nodes 3 --json
       seriatim bench venue --rate 1000 --seconds 10
     """
-    return measure(nodes, rate, seconds, folder)
+    return measure(nodes, rate, seconds, folder, sessions)
