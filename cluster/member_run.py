@@ -320,4 +320,5 @@ def _create(
         "core": config.core,
         "settings_digest": _settings_digest(config),
     }
-    return Member(resources.native_config, fields, replica.release())
+    assert writer._wal is not None
+    return Member(resources.native_config, fields, writer._wal.native, replica.release())

@@ -35,7 +35,9 @@ use raft::{RawNode, StateRole};
 use sequencer::log::end::LogEnd;
 use sequencer::log::stored::BlockCodec;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use suspicion::Suspicion;
+use window::Pacing;
 
 /// Limit on unacknowledged blocks per follower. A lagging follower thus writes up to this many with one flush.
 const UNACKNOWLEDGED_BLOCKS_MAX: usize = 256;
@@ -90,7 +92,7 @@ pub struct Consensus {
     persistence: Persistence,
     pub(crate) clock: LogClock,
     /// Blocks that were received or proposed, until Raft has accepted or ignored their entries.
-    offered: Vec<Box<[u8]>>,
+    offered: Vec<Arc<[u8]>>,
     reports: Vec<PeerReport>,
     membership: Membership,
     /// See [`HardState::participants`].
@@ -98,8 +100,7 @@ pub struct Consensus {
     /// The commit index at the last ticks, oldest first.
     recent_commits: [u64; HEARTBEAT_TICKS],
     commit_notice: CommitNotice,
-    /// Steady time of this leader's last block.
-    proposed_ns: i64,
+    pacing: Pacing,
     /// Ticks for which this leader has committed nothing, although a peer could.
     stuck_ticks: usize,
     pub(crate) health: Health,
@@ -109,7 +110,7 @@ pub struct Consensus {
     /// While blocks are lost: the longest log of all voters, and the ticks for which it has not changed.
     longest_log: (LogRank, usize),
     /// Intact blocks from damaged logs, by index.
-    salvaged: BTreeMap<u64, Box<[u8]>>,
+    salvaged: BTreeMap<u64, Arc<[u8]>>,
     /// The peers whose committed blocks differ.
     forked: MemberSet,
     started_ns: i64,
@@ -162,7 +163,7 @@ impl Consensus {
             participants: wal.state.participants,
             recent_commits: [u64::MAX; HEARTBEAT_TICKS],
             commit_notice: CommitNotice::default(),
-            proposed_ns: now.steady_ns,
+            pacing: Pacing::default(),
             stuck_ticks: 0,
             health: Health::default(),
             lost: Some(lost),
@@ -366,6 +367,7 @@ impl Consensus {
         }
         self.broadcast_commit_if_due();
         work += self.handle_ready(peers, storage)?;
+        self.pacing.on_commit(self.commit(), now.steady_ns);
         self.check_lost_blocks();
         Ok(work)
     }
@@ -449,7 +451,7 @@ impl Consensus {
     pub(crate) fn propose(&mut self, stored: &[u8], peers: &mut impl Peers, storage: &mut impl Storage) {
         self.offered.push(stored.into());
         self.raft.propose(Vec::new(), Vec::new()).expect("`can_propose` was checked");
-        self.proposed_ns = self.now.steady_ns;
+        self.pacing.on_proposal(self.end().index + 1, self.now.steady_ns);
         self.carry_commit();
         self.handle_ready(peers, storage).expect("the sequencer's block continues the log");
     }

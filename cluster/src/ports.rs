@@ -2,6 +2,7 @@
 
 use crate::config::MemberId;
 use journal::ring::{Location, Record};
+use std::sync::Arc;
 
 /// One reading of a member's clocks.
 #[derive(Clone, Copy, Debug)]
@@ -37,7 +38,7 @@ pub trait Storage {
     /// Returns the record once it is durable.
     fn poll_written(&mut self) -> Option<Record>;
     /// Makes the next committed block visible to readers and to the checkpoints. It is durable at `location`.
-    fn publish(&mut self, location: Location);
+    fn publish(&mut self, location: Location, block: &Arc<[u8]>);
     /// Returns the index of the last block that is durable in a segment.
     fn checkpointed(&mut self) -> u64;
     /// Returns true while writes or checkpoints are blocked: the disk is full, or the journal has been moved.

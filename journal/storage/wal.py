@@ -49,7 +49,8 @@ class Wal:
 
     def __init__(self, folder: Path, checkpointed: int) -> None:
         _allocate_index(folder)
-        self._native = native.Wal(os.fspath(folder), checkpointed)
+        self.native = native.Wal(os.fspath(folder), checkpointed)
+        """The object to which a member passes its published blocks, so that checkpoints need not read them."""
         self.keys = {folder / name: file_key((folder / name).stat()) for name in (WAL_NAME, WAL_INDEX_NAME)}
         """The `file_key` of both files."""
 
@@ -59,14 +60,14 @@ class Wal:
         """
         last_index = None
         while last_index is None or end.index < last_index:
-            blocks, published = self._native.batch(end, bytes_max)
+            blocks, published = self.native.batch(end, bytes_max)
             last_index = published if last_index is None else min(last_index, published)
             if values := list(map(memoryview, blocks)):
                 end = Position.after_stored(values[-1])
                 yield values
 
     def close(self) -> None:
-        self._native.close()
+        self.native.close()
 
 
 class Appender:

@@ -1,6 +1,7 @@
-"""Bounds on the bytes and the system calls that a command costs a node and a recorder."""
+"""Bounds on the bytes and the system calls that a command costs a node, a member and a recorder."""
 
 import random
+from contextlib import ExitStack
 from pathlib import Path
 
 import numpy as np
@@ -9,8 +10,9 @@ import pytest
 from seriatim import Client, ClientConfig, NodeConfig, Recorder, RecorderConfig
 from seriatim.sequencer.node import Node
 from tests.bus.bus_help import NO_IDLE_TICKS_NS, flow, instrument, send_all
+from tests.cluster.cluster_help import STABLE_TIMEOUT_MS, client_of, new_cluster
 from tests.io_counts import counting_io
-from tests.waiting import TIMEOUT_S
+from tests.waiting import TIMEOUT_S, wait_for
 
 COMMANDS, BATCH = 100_000, 1_000
 
@@ -50,3 +52,23 @@ def test_bytes_written_and_system_calls(tmp_path: Path, aeron_dir: str, send, no
         recorder.catch_up()
     assert counts["wchar"] < COMMANDS * recorder_bytes
     assert counts["syscr"] + counts["syscw"] < 10 * blocks + 2_000
+
+
+@pytest.mark.system
+@pytest.mark.parametrize(("send", "stored_bytes"), [(send_orders, 10), (send_messages, 420)])
+def test_a_member_writes_each_block_twice_and_reads_none_back(tmp_path: Path, send, stored_bytes: int):
+    with (
+        new_cluster(tmp_path, election_timeout_ms=STABLE_TIMEOUT_MS) as cluster,
+        client_of(cluster, cluster.leader()) as client,
+        ExitStack() as stack,
+    ):
+        client.call(instrument())
+        members = [stack.enter_context(counting_io(member.process.pid)) for member in cluster.members]
+        send(client)
+        blocks = cluster.leader().counters()["commit index"]
+        wait_for(lambda: all(member.counters()["checkpointed index"] >= blocks for member in cluster.members))
+        stack.close()
+    for counts in members:
+        assert counts["wchar"] < 2 * (COMMANDS * stored_bytes + blocks * 4_096)
+        assert counts["rchar"] < COMMANDS * stored_bytes * 0.75, "only the scrub reads blocks, and slowly"
+        assert counts["syscr"] + counts["syscw"] < 10 * blocks + 2_000

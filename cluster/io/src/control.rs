@@ -9,6 +9,7 @@ use cluster::consensus::ConsensusCounts;
 use cluster::problem::Problem;
 use cluster::request::{Refusal, Request};
 use cluster::wire::Status;
+use journal_io::RetainedBlocks;
 use sequencer::ingress::credentials::CredentialRules;
 use sequencer::node::addresses::MemberAddresses;
 use sequencer::replica::settings::{SettingChanges, Settings};
@@ -19,7 +20,7 @@ use sequencer_io::node::users::UserList;
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, SyncSender};
-use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 /// Limit on log events that the supervisor has not read yet. Further ones are dropped.
@@ -133,13 +134,12 @@ pub struct Control {
 }
 
 impl Control {
-    /// Creates the shared state. `agent` wakes the agent's thread; `checkpointed` is the last block in the segments.
-    pub fn new(agent: Unparker, checkpointed: u64) -> Self {
-        let (disk, notices, progress, inbox, events, is_stopping): (DiskState, _, _, _, _, _) = Default::default();
-        disk.checkpointed.store(checkpointed, Ordering::Relaxed);
+    /// Creates the shared state. `agent` wakes the agent's thread; see [`DiskState::new`] for the others.
+    pub fn new(agent: Unparker, checkpointed: u64, retained: Arc<RetainedBlocks>) -> Self {
+        let (notices, progress, inbox, events, is_stopping) = Default::default();
         let (users, credentials, prober, event_logged, has_news) = Default::default();
         Self {
-            disk,
+            disk: DiskState::new(checkpointed, retained),
             notices,
             users,
             credentials,

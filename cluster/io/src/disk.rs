@@ -6,9 +6,10 @@ use aeron_io::parking::Unparker;
 use cluster::ports::Storage;
 use journal::record::PAGE_BYTES;
 use journal::ring::{Location, PUBLISHED_BLOCKS_MAX, Record};
-use journal_io::WalFiles;
+use journal_io::{RetainedBlocks, WalFiles};
 use sequencer_io::clock::steady_ns;
 use std::io;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::time::Duration;
@@ -21,7 +22,7 @@ const INDEX_INTERVAL_NS: i64 = 4_000_000;
 
 enum Request {
     Write(Record),
-    Publish(Location),
+    Publish(Location, Arc<[u8]>),
 }
 
 /// A durable record, and the nanoseconds that its write took.
@@ -32,12 +33,21 @@ type Written = (Record, i64);
 pub struct DiskState {
     /// Index of the last block that is durable in a segment.
     pub checkpointed: AtomicU64,
+    /// The published blocks that wait for their checkpoint.
+    retained: Arc<RetainedBlocks>,
     /// True while checkpoints fail for lack of space, or the journal's directory has been moved.
     pub is_checkpoint_blocked: AtomicBool,
     /// True while the write-ahead log fails for lack of space, as it can on a copy-on-write file system.
     is_wal_full: AtomicBool,
     /// True once the agent has ended.
     has_agent_ended: AtomicBool,
+}
+
+impl DiskState {
+    /// The segments end with block `checkpointed`. Checkpoints take later blocks from `retained`.
+    pub fn new(checkpointed: u64, retained: Arc<RetainedBlocks>) -> Self {
+        Self { checkpointed: checkpointed.into(), retained, ..Self::default() }
+    }
 }
 
 /// The agent's side of the disk thread. Dropping it ends the thread.
@@ -53,7 +63,7 @@ pub struct Disk<'a> {
     /// The agent's work since the last record.
     work: usize,
     /// The published blocks that wait for `index_ns`.
-    published: Vec<Location>,
+    published: Vec<Request>,
     index_ns: i64,
 }
 
@@ -119,8 +129,8 @@ impl Disk<'_> {
     }
 
     fn write_index(&mut self) {
-        for location in self.published.drain(..) {
-            let _ = self.requests.send(Request::Publish(location));
+        for request in self.published.drain(..) {
+            let _ = self.requests.send(request);
         }
     }
 }
@@ -142,8 +152,8 @@ impl Storage for Disk<'_> {
         Some(record)
     }
 
-    fn publish(&mut self, location: Location) {
-        self.published.push(location);
+    fn publish(&mut self, location: Location, block: &Arc<[u8]>) {
+        self.published.push(Request::Publish(location, Arc::clone(block)));
     }
 
     #[inline]
@@ -177,7 +187,10 @@ impl DiskThread<'_> {
             for request in [first].into_iter().chain(self.requests.try_iter()) {
                 match request {
                     Request::Write(next) => record = Some(next),
-                    Request::Publish(location) => locations.push(location),
+                    Request::Publish(location, block) => {
+                        self.state.retained.push(location.index, block);
+                        locations.push(location);
+                    }
                 }
             }
             if !locations.is_empty() {

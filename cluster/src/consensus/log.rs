@@ -7,11 +7,12 @@ use raft::eraftpb::{ConfState, Entry, HardState, Snapshot};
 use raft::{GetEntriesContext, RaftState, StorageError};
 use sequencer::log::end::LogEnd;
 use std::collections::VecDeque;
+use std::sync::Arc;
 
 /// A block of the log.
 pub struct LogBlock {
-    /// The block as stored.
-    pub bytes: Box<[u8]>,
+    /// The block as stored. Its checkpoint shares it.
+    pub bytes: Arc<[u8]>,
     /// The end of the log after this block.
     pub end: LogEnd,
     /// Its position in the write-ahead log, once it is durable there.
@@ -67,7 +68,7 @@ impl BlockLog {
     }
 
     /// Appends a block. Returns false if it does not continue the log.
-    pub fn push(&mut self, bytes: Box<[u8]>, location: Option<Location>) -> bool {
+    pub fn push(&mut self, bytes: Arc<[u8]>, location: Option<Location>) -> bool {
         let Some(end) = self.end().after(&bytes) else { return false };
         let block = LogBlock { bytes, end, location };
         self.memory_bytes += block.memory_bytes();

@@ -177,8 +177,10 @@ impl Persistence {
         }
         let indexes = self.published + 1..=commit.min(self.checkpointed + PUBLISHED_BLOCKS_MAX);
         let published_before = self.published;
-        for location in indexes.map_while(|index| log.get(index)?.location) {
-            storage.publish(location);
+        for (location, block) in
+            indexes.map_while(|index| log.get(index).and_then(|block| Some((block.location?, &block.bytes))))
+        {
+            storage.publish(location, block);
             self.published = location.index;
         }
         (self.published - published_before) as usize
@@ -201,7 +203,7 @@ mod tests {
         fn poll_written(&mut self) -> Option<Record> {
             self.0.take()
         }
-        fn publish(&mut self, _: Location) {}
+        fn publish(&mut self, _: Location, _: &std::sync::Arc<[u8]>) {}
         fn checkpointed(&mut self) -> u64 {
             0
         }

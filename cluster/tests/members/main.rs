@@ -151,7 +151,7 @@ struct Disk(Option<Record>);
 impl Storage for Disk {
     fn write(&mut self, record: Record) { self.0 = Some(record); }
     fn poll_written(&mut self) -> Option<Record> { self.0.take() }
-    fn publish(&mut self, _: Location) {}
+    fn publish(&mut self, _: Location, _: &std::sync::Arc<[u8]>) {}
     fn checkpointed(&mut self) -> u64 { 0 }
     fn is_full(&self) -> bool { false }
 }

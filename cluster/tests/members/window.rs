@@ -45,3 +45,25 @@ fn large_blocks_stop_once_they_fill_half_a_record() {
     assert!(sizes.len() > 2, "{sizes:?}");
     assert!((total_bytes - sizes[sizes.len() - 1]..total_bytes).contains(&half_bytes), "{sizes:?}");
 }
+
+#[test]
+fn after_a_slow_commit_a_small_block_waits_for_its_predecessor_but_a_lone_one_does_not() {
+    let mut cluster = Cluster::serving();
+    cluster.members.sort_by_key(|(member, ..)| member.node().is_none());
+    let next_block_ns = |cluster: &mut Cluster| {
+        let (start_ns, (leader, _, due_ns)) = (cluster.now_ns, &mut cluster.members[0]);
+        let assigned = Assignment { user: std::array::from_fn(|_| 1), kind: AssignedKind::Account, first: 1, last: 1 };
+        leader.node_mut().unwrap().sequencer.assign(&assigned);
+        *due_ns = start_ns;
+        let index = leader.consensus.end().index + 1;
+        cluster.run_until(|member| member.consensus.block(index).is_some());
+        cluster.now_ns - start_ns
+    };
+    let followers = cluster.members.split_off(1);
+    next_block_ns(&mut cluster);
+    cluster.now_ns += 5 * MS;
+    cluster.members.extend(followers);
+    while cluster.run_woken() {}
+    cluster.members.truncate(1);
+    assert_eq!([next_block_ns(&mut cluster), next_block_ns(&mut cluster)], [0, 10 * MS]);
+}

@@ -9,13 +9,16 @@
 mod appender;
 #[allow(unsafe_code)]
 pub mod broadcast;
+mod bypass;
 pub mod derived;
 mod files;
 mod index;
 pub mod pages;
 pub mod read;
+mod retained;
 pub mod scan;
 pub mod segment;
 
 pub use appender::Appender;
 pub use files::WalFiles;
+pub use retained::RetainedBlocks;

@@ -2,6 +2,7 @@
 
 use crate::files::{self, WalFiles};
 use crate::index::IndexFile;
+use crate::retained::RetainedBlocks;
 use journal::rebuild::{Rebuilt, rebuild};
 use journal::recovery::{Damage, Recovered, recover, salvage};
 use journal::ring::Location;
@@ -10,6 +11,7 @@ use sequencer::log::stored::BlockCodec;
 use std::io;
 use std::ops::RangeInclusive;
 use std::path::Path;
+use std::sync::Arc;
 
 /// The result of [`published_blocks`].
 #[derive(Debug, Default)]
@@ -44,12 +46,13 @@ pub fn published_blocks(folder: &Path, indexes: RangeInclusive<u64>, bytes_max: 
 
 /// Passes the published blocks after `end` to `on_block` in their stored form: as many as fit into `bytes_max`, but at
 /// least one. Returns the index of the last published block. Only the checkpoint calls this, so no block can be
-/// overwritten during the read.
+/// overwritten during the read. The file supplies those that are not `retained`.
 pub fn checkpoint_batch(
     files: &WalFiles,
+    retained: &RetainedBlocks,
     mut end: LogEnd,
     bytes_max: usize,
-    mut on_block: impl FnMut(&[u8]),
+    mut on_block: impl FnMut(Arc<[u8]>),
 ) -> io::Result<u64> {
     let changed = |name| io::Error::other(format!("the file {name} has changed since it was written"));
     let last_index = files.index.await_last()?.ok_or_else(|| changed("wal-index"))?;
@@ -63,10 +66,14 @@ pub fn checkpoint_batch(
             if total_bytes > 0 && total_bytes + location.length as usize > bytes_max {
                 return Ok(last_index);
             }
-            let is_intact = files.read_block(&location, &mut stored)?;
-            end = end.after(&stored).filter(|_| is_intact).ok_or_else(|| changed("wal"))?;
-            total_bytes += stored.len();
-            on_block(&stored);
+            let block = match retained.take(location.index).filter(|block| location.holds(block)) {
+                Some(block) => block,
+                None if files.read_block(&location, &mut stored)? => stored.as_slice().into(),
+                None => return Err(changed("wal")),
+            };
+            end = end.after(&block).ok_or_else(|| changed("wal"))?;
+            total_bytes += block.len();
+            on_block(block);
         }
     }
     Ok(last_index)

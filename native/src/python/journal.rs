@@ -7,12 +7,14 @@ use super::buffer::Buffer;
 use super::call::{Shared, catch_panic, detached};
 use ::journal::rebuild::LostBlocks;
 use journal_io::read::{checkpoint_batch, committed_blocks, logged_blocks, published_blocks, rebuilt_log};
-use journal_io::{Appender, WalFiles};
+use journal_io::{Appender, RetainedBlocks, WalFiles};
 use pyo3::exceptions::PyOSError;
+use pyo3::ffi;
 use pyo3::prelude::*;
 use sequencer::log::end::LogEnd;
-use std::ffi::OsString;
+use std::ffi::{OsString, c_int};
 use std::io;
+use std::sync::Arc;
 use std::time::Duration;
 
 /// The fields of [`LostBlocks`].
@@ -30,8 +32,25 @@ pub fn file_call<T: Send>(py: Python<'_>, body: impl FnOnce() -> io::Result<T> +
     })
 }
 
+/// Lends a block to LMDB without a copy.
+#[pyclass(frozen, module = "seriatim._core.journal")]
+struct StoredBlock(Arc<[u8]>);
+
+#[pymethods]
+impl StoredBlock {
+    unsafe fn __getbuffer__(slf: PyRef<'_, Self>, view: *mut ffi::Py_buffer, flags: c_int) -> PyResult<()> {
+        let (start, length) = (slf.0.as_ptr().cast_mut().cast(), slf.0.len() as isize);
+        // SAFETY: Python passes a valid view. The view is read-only, and keeps this object and so the block alive.
+        let result = unsafe { ffi::PyBuffer_FillInfo(view, slf.as_ptr(), start, length, 1, flags) };
+        if result < 0 { Err(PyErr::fetch(slf.py())) } else { Ok(()) }
+    }
+}
+
 #[pyclass(frozen, name = "Wal", module = "seriatim._core.journal")]
-pub struct WalHandle(Shared<WalFiles>);
+pub struct WalHandle {
+    files: Shared<WalFiles>,
+    pub retained: Arc<RetainedBlocks>,
+}
 
 #[pymethods]
 impl WalHandle {
@@ -40,7 +59,7 @@ impl WalHandle {
         file_call(py, || {
             let files = WalFiles::open(folder.as_ref())?;
             files.reset_index(checkpointed)?;
-            Ok(Self(Shared::new(files)))
+            Ok(Self { files: Shared::new(files), retained: Arc::default() })
         })
     }
 
@@ -49,15 +68,15 @@ impl WalHandle {
         py: Python<'_>,
         #[pyo3(from_py_with = log_end)] end: LogEnd,
         bytes_max: usize,
-    ) -> PyResult<(Vec<Vec<u8>>, u64)> {
-        let (files, mut blocks) = (self.0.get(py)?, Vec::new());
-        let published =
-            file_call(py, || checkpoint_batch(&files, end, bytes_max, |block| blocks.push(block.to_vec())))?;
+    ) -> PyResult<(Vec<StoredBlock>, u64)> {
+        let (files, mut blocks) = (self.files.get(py)?, Vec::new());
+        let on_block = |block| blocks.push(StoredBlock(block));
+        let published = file_call(py, || checkpoint_batch(&files, &self.retained, end, bytes_max, on_block))?;
         Ok((blocks, published))
     }
 
     fn close(&self, py: Python<'_>) {
-        let files = self.0.close(py);
+        let files = self.files.close(py);
         py.detach(|| drop(files));
     }
 }

@@ -3,7 +3,7 @@
 
 use super::blocks::log_end;
 use super::call::{Shared, detached, lock};
-use super::journal::file_call;
+use super::journal::{WalHandle, file_call};
 use super::node::{NoticeFields, notices};
 use super::node_config::{NodeConfig, NodeParts};
 use super::replica::ReplicaHandle;
@@ -21,7 +21,7 @@ use cluster_io::prober::Prober;
 use journal::membership::Membership;
 use journal::rebuild::{LostBlocks, salvageable_blocks};
 use journal::recovery::recover;
-use journal_io::WalFiles;
+use journal_io::{RetainedBlocks, WalFiles};
 use pyo3::prelude::*;
 use pyo3::pybacked::PyBackedBytes;
 use sequencer::ingress::credentials::CredentialRules;
@@ -32,7 +32,7 @@ use sequencer::replica::settings::SettingChanges;
 use sequencer_io::error::Error;
 use std::mem::{ManuallyDrop, take};
 use std::sync::atomic::Ordering;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 /// A member's configuration, from a dict, in addition to that of its node.
@@ -167,9 +167,15 @@ impl MemberHandle {
 #[pymethods]
 impl MemberHandle {
     #[new]
-    fn new(py: Python<'_>, node_config: NodeConfig, config: MemberConfig, replica: &ReplicaHandle) -> PyResult<Self> {
-        let replica = replica.take(py)?;
-        detached(py, || Ok(Self(ManuallyDrop::new(Shared::new(build(&node_config, config, *replica)?)))))
+    fn new(
+        py: Python<'_>,
+        node_config: NodeConfig,
+        config: MemberConfig,
+        wal: &WalHandle,
+        replica: &ReplicaHandle,
+    ) -> PyResult<Self> {
+        let (retained, replica) = (Arc::clone(&wal.retained), replica.take(py)?);
+        detached(py, || Ok(Self(ManuallyDrop::new(Shared::new(build(&node_config, config, retained, *replica)?)))))
     }
 
     fn run(&self, py: Python<'_>) -> PyResult<u64> {
@@ -343,7 +349,12 @@ impl ProberHandle {
     }
 }
 
-fn build(node_config: &NodeConfig, config: MemberConfig, mut replica: Replica) -> Result<Member, Error> {
+fn build(
+    node_config: &NodeConfig,
+    config: MemberConfig,
+    retained: Arc<RetainedBlocks>,
+    mut replica: Replica,
+) -> Result<Member, Error> {
     let MemberConfig { cluster, id, checkpointed, ca_pem, certificate_pem, key_pem, core, .. } = config;
     let MemberConfig { election_timeout_ns, stall_timeout_ns, retained_bytes, settings_digest, .. } = config;
     let files = WalFiles::open(&node_config.journal).map_err(wal_error)?;
@@ -382,7 +393,7 @@ fn build(node_config: &NodeConfig, config: MemberConfig, mut replica: Replica) -
     idle.strategy.park_at_once();
     let broadcast = node_config.broadcast(checkpointed.index);
     let agent = Mutex::new(Agent::new(member, ingress, peers, counters, idle, sender, broadcast));
-    Ok(Member { control: Control::new(unparker, checkpointed.index), files, core, agent })
+    Ok(Member { control: Control::new(unparker, checkpointed.index, retained), files, core, agent })
 }
 
 #[pymodule(submodule)]

@@ -197,7 +197,7 @@ impl Storage for MemberDisk {
         self.written.take()
     }
 
-    fn publish(&mut self, location: Location) {
+    fn publish(&mut self, location: Location, _: &std::sync::Arc<[u8]>) {
         let next = self.image.checkpointed + self.published.len() as u64 + 1;
         assert_eq!(location.index, next, "blocks are published in order");
         self.published.push_back(location);

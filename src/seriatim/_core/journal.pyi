@@ -11,7 +11,7 @@ class Wal:
     """The files behind `seriatim.journal.storage.wal.Wal`."""
 
     def __new__(cls, folder: str, checkpointed: int) -> Self: ...
-    def batch(self, end: Position, bytes_max: int) -> tuple[list[bytes], int]:
+    def batch(self, end: Position, bytes_max: int) -> tuple[list[Buffer], int]:
         """The next batch of stored blocks, and the index of the last published block."""
 
     def close(self) -> None: ...

@@ -1,6 +1,7 @@
 from collections.abc import Sequence
 from typing import Any, Self, final
 
+from seriatim._core.journal import Wal
 from seriatim._core.replica import Replica, State
 
 __all__ = ["Member", "Prober"]
@@ -22,7 +23,7 @@ class Member:
     `native/src/python/member.rs` describes the dicts.
     """
 
-    def __new__(cls, node_config: dict[str, Any], config: dict[str, Any], replica: Replica) -> Self:
+    def __new__(cls, node_config: dict[str, Any], config: dict[str, Any], wal: Wal, replica: Replica) -> Self:
         """Take over `replica`, even on failure. The replica must have applied exactly the blocks in the segments."""
 
     def run(self) -> int:
