@@ -23,6 +23,7 @@ from seriatim.tools.bench.venue.systems import whole_venue
 from seriatim.tools.bench.venue.trial import Trials
 from seriatim.tools.synthetic import limit_orders
 from tests.bus.bus_help import send_all
+from tests.waiting import TIMEOUT_S
 
 RATE, QUERY_INTERVAL_S = 1_000, 5.0
 
@@ -41,7 +42,7 @@ def main() -> None:
         )
         with whole_venue(Path(folder), 1) as system:
             system.venue.administer(*(terms(1 + index) for index in range(INSTRUMENTS)))
-            config = venue_config(**system.connection, recorder="aeron:ipc", timeout_s=60.0)
+            config = venue_config(**system.connection, recorder="aeron:ipc", timeout_s=TIMEOUT_S)
             with Client(config) as maker, Link(config) as link, ThreadPoolExecutor(1) as thread:
                 send_all(maker, orders)
                 trials = Trials(system, link.sessions(SESSIONS))

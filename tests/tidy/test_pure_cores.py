@@ -22,7 +22,7 @@ PURE_CRATES |= {"crc32c", "hmac", "httparse", "itoa", "raft", "serde_core", "ser
 SOURCES = [name for name in written(".rs") if name.startswith(tuple(f"{core}/src/" for core in CORES))]
 FORBIDDEN = {
     "a clock": r"\bstd::time\b|\bInstant\b|\bSystemTime\b",
-    "a thread": r"\bstd::thread\b|\bstd::sync\b",
+    "a thread": r"\bstd::thread\b|\bstd::sync\b(?!::Arc;)",  # an Arc only counts references
     "files": r"\bstd::(fs|io|path)\b",
     "the network": r"\bstd::net\b",
     "the process": r"\bstd::(env|process)\b|\bprintln!|\beprintln!",

@@ -16,8 +16,6 @@ const WINDOW_BLOCKS_MAX: u64 = BLOCKS_IN_FLIGHT_MAX / 2;
 const SPACING_NS: i64 = 1_000_000;
 /// A commit that takes this many times as long as the fastest has spent most of its time in queues.
 const CONGESTION_FACTOR: i64 = 2;
-/// Under congestion, the longest wait for the commit of a small block. Another would only lengthen the queues.
-const CONGESTED_SPACING_NS: i64 = 10_000_000;
 /// The fastest commit ages by one part in this many of the elapsed time, so that a longer route is learned.
 const AGING_DIVISOR: i64 = 1_000;
 
@@ -47,11 +45,13 @@ impl Pacing {
         (self.fastest, self.is_congested) = (Some((fastest_ns, now_ns)), commit_ns > CONGESTION_FACTOR * fastest_ns);
     }
 
-    /// Returns the steady time from which a block may follow these uncommitted ones.
-    fn due_ns(&self, blocks: u64, total_bytes: usize) -> i64 {
-        // A large block's cost is in its commands, and those can be processed while the next is on its way.
+    /// Returns the steady time from which a block may follow these uncommitted ones. Under congestion it would only
+    /// lengthen the queues, so it waits for their commit, or for a tick. That does not apply after large blocks: their
+    /// cost is in their commands, which can be processed while the next block is on its way.
+    fn due_ns(&self, blocks: u64, total_bytes: usize, tick_ns: i64) -> i64 {
         let is_waiting = self.is_congested && blocks > 0 && total_bytes <= PAGE_BYTES;
-        self.proposed_ns + if is_waiting { CONGESTED_SPACING_NS } else { blocks.saturating_sub(1) as i64 * SPACING_NS }
+        let spacing_ns = blocks.saturating_sub(1) as i64 * SPACING_NS;
+        self.proposed_ns + if is_waiting { spacing_ns.max(tick_ns) } else { spacing_ns }
     }
 }
 
@@ -64,7 +64,8 @@ impl Consensus {
 
     /// Returns the steady time at which the pacing allows the next block, unless that has come.
     pub(super) fn window_due_ns(&self) -> Option<i64> {
-        let due_ns = self.pacing.due_ns(self.end().index.saturating_sub(self.commit()), self.uncommitted_bytes());
+        let blocks = self.end().index.saturating_sub(self.commit());
+        let due_ns = self.pacing.due_ns(blocks, self.uncommitted_bytes(), self.config.tick_ns());
         (due_ns > self.now.steady_ns).then_some(due_ns)
     }
 
@@ -79,6 +80,7 @@ mod tests {
     use super::*;
 
     const MS: i64 = 1_000_000;
+    const TICK_NS: i64 = 15 * MS;
 
     /// Commits one block after another, and returns the wait of a block that would follow the next.
     fn wait_ns(commits_ms: &[i64], blocks: u64, total_bytes: usize) -> i64 {
@@ -90,12 +92,12 @@ mod tests {
             pacing.on_commit(index, now_ns);
         }
         pacing.on_proposal(u64::MAX, now_ns);
-        pacing.due_ns(blocks, total_bytes) - now_ns
+        pacing.due_ns(blocks, total_bytes, TICK_NS) - now_ns
     }
 
     #[test]
     fn only_a_small_block_under_congestion_is_awaited() {
-        assert_eq!(wait_ns(&[1, 3], 1, 200), CONGESTED_SPACING_NS);
+        assert_eq!(wait_ns(&[1, 3], 1, 200), TICK_NS);
         assert_eq!(wait_ns(&[1, 3], 0, 0), 0, "a lone order");
         assert_eq!(wait_ns(&[1, 3], 1, 2 * PAGE_BYTES), 0, "a large block");
         assert_eq!(wait_ns(&[1, 3, 2], 1, 200), 0, "the end of the congestion");
@@ -105,6 +107,6 @@ mod tests {
     #[test]
     fn a_longer_route_is_learned_within_half_a_minute() {
         let after_ms = |total_ms: usize| wait_ns(&[vec![1], vec![40; total_ms / 40]].concat(), 1, 200);
-        assert_eq!((after_ms(1_000), after_ms(30_000)), (CONGESTED_SPACING_NS, 0));
+        assert_eq!((after_ms(1_000), after_ms(30_000)), (TICK_NS, 0));
     }
 }

@@ -65,5 +65,5 @@ fn after_a_slow_commit_a_small_block_waits_for_its_predecessor_but_a_lone_one_do
     cluster.members.extend(followers);
     while cluster.run_woken() {}
     cluster.members.truncate(1);
-    assert_eq!([next_block_ns(&mut cluster), next_block_ns(&mut cluster)], [0, 10 * MS]);
+    assert_eq!([next_block_ns(&mut cluster), next_block_ns(&mut cluster)], [0, ELECTION_TIMEOUT_NS / 10]);
 }
