@@ -31,7 +31,7 @@ RATE, QUERY_INTERVAL_S = 1_000, 5.0
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--orders", type=int, default=1_000_000)
-    parser.add_argument("--seconds", type=float, default=30)
+    parser.add_argument("--seconds", type=float, default=120)
     options, (opening, flow) = parser.parse_args(), generate(RATE)
     orders = limit_orders(options.orders)
     orders["instrument"], orders["side"], orders["quantity"] = 1 + np.arange(len(orders)) % INSTRUMENTS, Side.BUY, 1
