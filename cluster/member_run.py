@@ -320,5 +320,4 @@ def _create(
         "core": config.core,
         "settings_digest": _settings_digest(config),
     }
-    assert writer._wal is not None
-    return Member(resources.native_config, fields, writer._wal.native, replica.release())
+    return Member(resources.native_config, fields, writer._member_wal(), replica.release())

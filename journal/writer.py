@@ -13,6 +13,7 @@ import lmdb
 
 from seriatim._aliases import with_member_aliases
 from seriatim._common.closeable import Closeable
+from seriatim._core import journal as native
 from seriatim.journal.errors import (
     BlockTooLarge,
     JournalClosed,
@@ -245,6 +246,11 @@ class JournalWriter(Closeable):
         for files in filter(None, (self.appender, self._wal)):
             files.close()
         self.appender = self._wal = None
+
+    def _member_wal(self) -> native.Wal:
+        """The object to which a member passes its published blocks. Internal to Seriatim."""
+        assert self._wal is not None
+        return self._wal.native
 
     def _needs_zeros(self) -> bool:
         return self._format_version < WAL_FORMAT

@@ -50,7 +50,6 @@ class Wal:
     def __init__(self, folder: Path, checkpointed: int) -> None:
         _allocate_index(folder)
         self.native = native.Wal(os.fspath(folder), checkpointed)
-        """The object to which a member passes its published blocks, so that checkpoints need not read them."""
         self.keys = {folder / name: file_key((folder / name).stat()) for name in (WAL_NAME, WAL_INDEX_NAME)}
         """The `file_key` of both files."""
 

@@ -48,8 +48,8 @@ impl Pacing {
     /// Returns the steady time from which a block may follow these uncommitted ones. Under congestion it would only
     /// lengthen the queues, so it waits for their commit, or for a tick. That does not apply after large blocks: their
     /// cost is in their commands, which can be processed while the next block is on its way.
-    fn due_ns(&self, blocks: u64, total_bytes: usize, tick_ns: i64) -> i64 {
-        let is_waiting = self.is_congested && blocks > 0 && total_bytes <= PAGE_BYTES;
+    fn due_ns(&self, blocks: u64, fit: impl FnOnce(usize) -> bool, tick_ns: i64) -> i64 {
+        let is_waiting = self.is_congested && blocks > 0 && fit(PAGE_BYTES);
         let spacing_ns = blocks.saturating_sub(1) as i64 * SPACING_NS;
         self.proposed_ns + if is_waiting { spacing_ns.max(tick_ns) } else { spacing_ns }
     }
@@ -59,19 +59,20 @@ impl Consensus {
     pub(super) fn is_window_open(&self) -> bool {
         self.window_due_ns().is_none()
             && self.end().index - self.commit() < WINDOW_BLOCKS_MAX
-            && self.uncommitted_bytes() <= WINDOW_BYTES.min(self.persistence.record_bytes_max() / 2)
+            && self.uncommitted_fit(WINDOW_BYTES.min(self.persistence.record_bytes_max() / 2))
     }
 
     /// Returns the steady time at which the pacing allows the next block, unless that has come.
     pub(super) fn window_due_ns(&self) -> Option<i64> {
         let blocks = self.end().index.saturating_sub(self.commit());
-        let due_ns = self.pacing.due_ns(blocks, self.uncommitted_bytes(), self.config.tick_ns());
+        let due_ns = self.pacing.due_ns(blocks, |bytes| self.uncommitted_fit(bytes), self.config.tick_ns());
         (due_ns > self.now.steady_ns).then_some(due_ns)
     }
 
-    fn uncommitted_bytes(&self) -> usize {
-        let blocks = self.raft.store().after(self.commit()).take(WINDOW_BLOCKS_MAX as usize);
-        blocks.map(|block| PREFIX_BYTES + block.len()).sum()
+    /// Returns true if the uncommitted blocks take at most `bytes`.
+    fn uncommitted_fit(&self, bytes: usize) -> bool {
+        let mut blocks = self.raft.store().after(self.commit()).take(WINDOW_BLOCKS_MAX as usize);
+        blocks.try_fold(bytes, |left, block| left.checked_sub(PREFIX_BYTES + block.len())).is_some()
     }
 }
 
@@ -92,7 +93,7 @@ mod tests {
             pacing.on_commit(index, now_ns);
         }
         pacing.on_proposal(u64::MAX, now_ns);
-        pacing.due_ns(blocks, total_bytes, TICK_NS) - now_ns
+        pacing.due_ns(blocks, |bytes| total_bytes <= bytes, TICK_NS) - now_ns
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Decides when a single node's large blocks go directly to a segment.
 //!
 //! A stream of them can outrun the checkpoints, and its acks would then wait for those. Writing each block once halves
-//! the disk's work, and raises the rate of such a stream by about half.
+//! the disk's work.
 
 use std::time::{Duration, Instant};
 

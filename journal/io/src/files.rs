@@ -3,12 +3,14 @@
 use crate::index::IndexFile;
 use journal::record::{HardState, PAGE_BYTES};
 use journal::ring::{Location, Record, Ring};
+use sequencer::limits::BLOCK_BODY_BYTES_MAX;
 use sequencer::log::end::LogEnd;
 use std::fs::{self, File};
 use std::io;
 use std::os::fd::AsRawFd;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
+use std::sync::Arc;
 
 pub(crate) const NAME: &str = "wal";
 const UNFINISHED_NAME: &str = "wal.new";
@@ -77,13 +79,31 @@ impl WalFiles {
 
     /// Reads a published block into `stored`. Returns false if it has been overwritten, or is corrupt.
     pub(crate) fn read_block(&self, location: &Location, stored: &mut Vec<u8>) -> io::Result<bool> {
-        let (offset, length) = (u64::from(location.offset), location.length as usize);
-        // A corrupt slot must not cause an allocation of gigabytes.
-        if length > stored.capacity().max(PAGE_BYTES) && length as u64 > self.log.metadata()?.len() {
+        if !self.can_allocate(location, stored.capacity())? {
             return Ok(false);
         }
-        stored.resize(length, 0);
-        match self.log.read_exact_at(stored, offset) {
+        stored.resize(location.length as usize, 0);
+        self.read_into(location, stored)
+    }
+
+    /// Reads a published block into memory of its own. Returns `None` where [`Self::read_block`] returns false.
+    pub(crate) fn read_shared_block(&self, location: &Location) -> io::Result<Option<Arc<[u8]>>> {
+        if !self.can_allocate(location, BLOCK_BODY_BYTES_MAX)? {
+            return Ok(None);
+        }
+        let mut block: Arc<[u8]> = std::iter::repeat_n(0, location.length as usize).collect();
+        Ok(self.read_into(location, Arc::make_mut(&mut block))?.then_some(block))
+    }
+
+    /// Returns false for a corrupt slot, which must not cause an allocation of gigabytes. A length up to
+    /// `unchecked_bytes` costs no system call.
+    fn can_allocate(&self, location: &Location, unchecked_bytes: usize) -> io::Result<bool> {
+        let length = location.length as usize;
+        Ok(length <= unchecked_bytes.max(PAGE_BYTES) || length as u64 <= self.log.metadata()?.len())
+    }
+
+    fn read_into(&self, location: &Location, stored: &mut [u8]) -> io::Result<bool> {
+        match self.log.read_exact_at(stored, location.offset.into()) {
             Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => Ok(false),
             result => result.map(|()| location.holds(stored)),
         }

@@ -56,7 +56,7 @@ pub fn checkpoint_batch(
 ) -> io::Result<u64> {
     let changed = |name| io::Error::other(format!("the file {name} has changed since it was written"));
     let last_index = files.index.await_last()?.ok_or_else(|| changed("wal-index"))?;
-    let (mut stored, mut total_bytes) = (Vec::new(), 0);
+    let mut total_bytes = 0;
     while end.index < last_index {
         let locations = files.index.locations(end.index + 1..=last_index)?;
         if locations.is_empty() {
@@ -68,8 +68,7 @@ pub fn checkpoint_batch(
             }
             let block = match retained.take(location.index).filter(|block| location.holds(block)) {
                 Some(block) => block,
-                None if files.read_block(&location, &mut stored)? => stored.as_slice().into(),
-                None => return Err(changed("wal")),
+                None => files.read_shared_block(&location)?.ok_or_else(|| changed("wal"))?,
             };
             end = end.after(&block).ok_or_else(|| changed("wal"))?;
             total_bytes += block.len();

@@ -7,6 +7,7 @@ use pyo3::exceptions::PyValueError;
 use pyo3::ffi;
 use pyo3::prelude::*;
 use pyo3::types::PyByteArray;
+use std::ffi::c_int;
 use std::ops::{Deref, DerefMut};
 use std::ptr::NonNull;
 
@@ -86,6 +87,24 @@ impl<T, const IS_WRITABLE: bool> Drop for Buffer<'_, T, IS_WRITABLE> {
             ffi::PyBuffer_Release(&raw mut self.view);
         }
     }
+}
+
+/// Implements `__getbuffer__`: lends `elements` to Python without a copy.
+///
+/// # Safety
+/// `view` and `flags` are Python's arguments. The elements stay in place while `owner` lives, which the view ensures.
+/// If they are writable, Rust does not touch them meanwhile.
+pub unsafe fn lend<T: Plain>(
+    owner: &Bound<'_, PyAny>,
+    elements: *const [T],
+    is_writable: bool,
+    view: *mut ffi::Py_buffer,
+    flags: c_int,
+) -> PyResult<()> {
+    let (start, length) = (elements.cast_mut().cast(), (elements.len() * size_of::<T>()) as isize);
+    // SAFETY: the thread is attached, the view is valid, and the memory outlives it.
+    let result = unsafe { ffi::PyBuffer_FillInfo(view, owner.as_ptr(), start, length, (!is_writable).into(), flags) };
+    if result < 0 { Err(PyErr::fetch(owner.py())) } else { Ok(()) }
 }
 
 /// Copies rows into a `bytearray`, for `numpy.frombuffer`.

@@ -3,7 +3,7 @@
 //! Folders are passed as `str`, because converting a `Path` runs Python code; see [`super::callback`].
 
 use super::blocks::{PositionFields, log_end, position_fields};
-use super::buffer::Buffer;
+use super::buffer::{Buffer, lend};
 use super::call::{Shared, catch_panic, detached};
 use ::journal::rebuild::LostBlocks;
 use journal_io::read::{checkpoint_batch, committed_blocks, logged_blocks, published_blocks, rebuilt_log};
@@ -38,11 +38,9 @@ struct StoredBlock(Arc<[u8]>);
 
 #[pymethods]
 impl StoredBlock {
-    unsafe fn __getbuffer__(slf: PyRef<'_, Self>, view: *mut ffi::Py_buffer, flags: c_int) -> PyResult<()> {
-        let (start, length) = (slf.0.as_ptr().cast_mut().cast(), slf.0.len() as isize);
-        // SAFETY: Python passes a valid view. The view is read-only, and keeps this object and so the block alive.
-        let result = unsafe { ffi::PyBuffer_FillInfo(view, slf.as_ptr(), start, length, 1, flags) };
-        if result < 0 { Err(PyErr::fetch(slf.py())) } else { Ok(()) }
+    unsafe fn __getbuffer__(slf: Bound<'_, Self>, view: *mut ffi::Py_buffer, flags: c_int) -> PyResult<()> {
+        // SAFETY: the block is read-only, and lives as long as this object.
+        unsafe { lend(slf.as_any(), &raw const *slf.get().0, false, view, flags) }
     }
 }
 

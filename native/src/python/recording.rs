@@ -1,6 +1,6 @@
 //! `seriatim._core.recording`: records the events of blocks as rows, and filters them by session.
 
-use super::buffer::{Buffer, row_bytes};
+use super::buffer::{Buffer, lend, row_bytes};
 use super::call::{ForkAwareMutex, detached, lock};
 use super::engine::class::Rows;
 use super::ledger::LedgerHandle;
@@ -29,11 +29,10 @@ struct EventRows {
 
 #[pymethods]
 impl EventRows {
-    unsafe fn __getbuffer__(mut slf: PyRefMut<'_, Self>, view: *mut ffi::Py_buffer, flags: c_int) -> PyResult<()> {
-        let (start, length) = (slf.rows.as_mut_ptr().cast(), (slf.rows.len() * size_of::<EventRow>()) as isize);
-        // SAFETY: Python passes a valid view. The view keeps this object alive, and Rust does not touch its rows.
-        let result = unsafe { ffi::PyBuffer_FillInfo(view, slf.as_ptr(), start, length, 0, flags) };
-        if result < 0 { Err(PyErr::fetch(slf.py())) } else { Ok(()) }
+    unsafe fn __getbuffer__(slf: Bound<'_, Self>, view: *mut ffi::Py_buffer, flags: c_int) -> PyResult<()> {
+        let rows = &raw mut *slf.try_borrow_mut()?.rows;
+        // SAFETY: Rust does not touch the rows until this object is dropped.
+        unsafe { lend(slf.as_any(), rows, true, view, flags) }
     }
 }
 
