@@ -37,6 +37,9 @@ const BUSY_INTERVAL_NS: i64 = MS_NS;
 const OVERDUE_NS: i64 = 5 * IDLE_INTERVAL_NS;
 /// Replaces `OVERDUE_NS` during a failover, so that the program's calls find the new leader before the next `do_work`.
 const FAILOVER_OVERDUE_NS: i64 = BUSY_INTERVAL_NS / 4;
+/// A tick visits every session, in about a hundredth of this time each. So a link with thousands of them ticks less
+/// often, down to the rate of a quiet link.
+const TICK_NS_PER_SESSION: i64 = 10_000;
 /// Fragments in one read beyond which the node is sending more than heartbeats.
 const HEARTBEATS_MAX: usize = 2;
 const NOTICES_MAX: usize = 64;
@@ -341,7 +344,8 @@ impl<T: Transport> Link<T> {
             |slot: &&Slot| self.session(**slot).catch_up.as_ref().is_some_and(|state| state.is_fetching());
         self.recorders.fetches = catching_up.iter().filter(is_fetching).count();
         catching_up.into_iter().for_each(|slot| self.catch_up(slot, EVENTS_PER_POLL, now_ns));
-        if now_ns - self.last_tick_ns >= IDLE_INTERVAL_NS {
+        let tick_interval_ns = self.sessions.all.len() as i64 * TICK_NS_PER_SESSION;
+        if now_ns - self.last_tick_ns >= tick_interval_ns.clamp(IDLE_INTERVAL_NS, QUIET_INTERVAL_NS) {
             self.tick(now_ns);
         }
         self.is_busy = !self.flush() && is_program_idle

@@ -34,6 +34,13 @@ impl<T> ById<T> {
         self.pages.get_mut(page)?.get_mut(index)?.as_mut()
     }
 
+    /// Prefetches the item with this id.
+    #[inline]
+    pub fn prefetch(&self, id: u32) {
+        let (page, index) = split(id);
+        self.pages.get(page).and_then(|items| items.get(index)).inspect(|item| prefetch::prefetch_all(*item));
+    }
+
     /// Adds an item. `id` must be above all earlier ids.
     pub fn push(&mut self, id: u32, item: T) {
         let (page, index) = split(id);

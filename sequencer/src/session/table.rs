@@ -168,6 +168,21 @@ impl Sessions {
         self.by_id.get_mut(id)
     }
 
+    /// Prefetches a session.
+    #[inline]
+    pub(crate) fn prefetch(&self, id: u32) {
+        self.by_id.prefetch(id);
+    }
+
+    /// Prefetches the end of a session's outcomes. It reads the session, so call it some time after [`Self::prefetch`].
+    #[inline]
+    pub(crate) fn prefetch_outcomes(&self, id: u32) {
+        if let Some(last) = self.get(id).and_then(|session| session.outcomes.back()) {
+            prefetch::prefetch_address_to_write(std::ptr::from_ref(last).wrapping_add(1).cast());
+            prefetch::prefetch_address_to_write(std::ptr::from_ref(last).wrapping_add(2).cast());
+        }
+    }
+
     /// Assigns the session's next event number. Returns `None` for an expired session.
     #[inline]
     pub(crate) fn assign_event_number(&mut self, id: u32) -> Option<u64> {
