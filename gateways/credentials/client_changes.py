@@ -24,7 +24,7 @@ class ClientOwner(NamedTuple):
     secret: Secret = Secret("")
 
 
-class Listing:
+class ClientChanges:
     """The clients of the gateway with this `user` and `file`. `prefix` is `key:` or `fix:`. If its first `update`
     `is_complete`, the clients of earlier runs that it lacks are removed.
     """

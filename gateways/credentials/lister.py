@@ -24,7 +24,7 @@ from seriatim.engine import EventKind
 from seriatim.engine.customers import ListClient
 from seriatim.engine.state.credentials import Credentials
 from seriatim.errors import Disconnected, FollowRefused, LogonRefused, SeriatimError
-from seriatim.gateways.credentials.client_changes import ClientOwner, Listing
+from seriatim.gateways.credentials.client_changes import ClientChanges, ClientOwner
 from seriatim.gateways.credentials.follower import CredentialFollower
 from seriatim.gateways.tenant_funds import tenant_funds
 from seriatim.schemas import FollowEnd
@@ -55,18 +55,18 @@ class ClientLister:
         """Done when the waiting clients are released. It is replaced first if some must wait longer."""
         self._changed, self._failures = threading.Condition(), ThrottledLog("seriatim.gateway")
         self._thread = threading.Thread(target=self._run, name="seriatim-lister", daemon=True)
-        self._listing = Listing(prefix, config().user, None, is_complete=False)
+        self._changes = ClientChanges(prefix, config().user, None, is_complete=False)
         self._follower: CredentialFollower | None = None
         self._node_store: SettingsStore | None = None
 
     def identify(self, follower: CredentialFollower) -> None:
-        """Start a `Listing` for the gateway's file. Call it before the first `update`."""
+        """Start a `ClientChanges` for the gateway's file. Call it before the first `update`."""
         self._follower, file = follower, follower.file
-        self._listing = Listing(self._prefix, self._config().user, file, is_complete=follower.is_complete)
+        self._changes = ClientChanges(self._prefix, self._config().user, file, is_complete=follower.is_complete)
         self._node_store = venue_store(file.parent) if file and is_generated(file) else None
 
     def update(self, clients: Mapping[str, ClientOwner], proven: Collection[str] = ()) -> None:
-        """See `Listing.update`."""
+        """See `ClientChanges.update`."""
         counted = self._with_reuses(clients)
         with self._changed:
             self._wanted = clients
@@ -115,12 +115,12 @@ class ClientLister:
                 wanted, updates, compares = self._wanted, self._updates, self._must_compare or bool(pause_s)
                 self._updates, self._must_compare, is_last = [], False, self._is_closed
             for clients, proven in updates:
-                self._listing.update(clients, proven)
+                self._changes.update(clients, proven)
             if is_last:
                 return
             config = replace(self._config(), timeout_s=TIMEOUT_S, reconnect_s=TIMEOUT_S)
             try:
-                pause_s = None if self._list(config, compares or self._listing.needs_log) else UPGRADE_CHECK_S
+                pause_s = None if self._list(config, compares or self._changes.needs_log) else UPGRADE_CHECK_S
             except (SeriatimError, OSError) as error:
                 with self._changed:
                     self._must_compare = True
@@ -151,7 +151,7 @@ class ClientLister:
 
     def _list(self, config: ClientConfig, compares: bool) -> bool:
         """Send the differences. Return False if the venue is too old for them."""
-        listing, logged, generation = self._listing, None, 0
+        listing, logged, generation = self._changes, None, 0
         if not (listing.clients or self._listed or listing.id):
             return True
         if self._may_be_restored:
@@ -210,7 +210,7 @@ class ClientLister:
 
     def _bar_successors(self, config: ClientConfig, unlisted: Collection[str]) -> None:
         """The engine cannot lock a client that is not listed, so the gateway keeps it from another holder's wallets."""
-        clients, owners = self._listing.clients, self._listing.successors(unlisted)
+        clients, owners = self._changes.clients, self._changes.successors(unlisted)
         funded = tenant_funds(config, [clients[name].tenant for name in owners], self._check_open)
         self._barred = {name for name in owners if clients[name].tenant in funded}
         for name, owner in owners.items():
@@ -221,8 +221,8 @@ class ClientLister:
                     client=self._prefix + name,
                 )
             else:
-                self._listing.holders.forget_predecessors(owner)
-        self._listing.holders.save()
+                self._changes.holders.forget_predecessors(owner)
+        self._changes.holders.save()
 
     def _check_open(self) -> None:
         if self._is_closed:

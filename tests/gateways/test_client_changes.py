@@ -10,7 +10,7 @@ from seriatim.auth._holders import Holders, Secret
 from seriatim.engine import Asset, Deposit, Engine, Rejected, tenant_owner
 from seriatim.engine.reference import ReferenceEngine
 from seriatim.engine.state.credentials import BindingStatus
-from seriatim.gateways.credentials.client_changes import ClientOwner, Listing
+from seriatim.gateways.credentials.client_changes import ClientChanges, ClientOwner
 
 OWNER = tenant_owner("ACME")
 GOLDEN = Path(__file__).parents[1] / "golden" / "fix.toml"
@@ -47,7 +47,7 @@ class Venue:
         return not isinstance(self.engine.apply(1, Deposit("bank", number, owner, "USD", 1))[0], Rejected)
 
     def restart(self, secret: str | None = None) -> None:
-        self.listing = Listing("fix:", "", self.file, is_complete=True)
+        self.listing = ClientChanges("fix:", "", self.file, is_complete=True)
         self.reload(self.secret if secret is None else secret, compares=True)
 
     def reload(self, secret: str, *, compares: bool = False, proven: tuple = (), outdated: tuple = ()) -> None:
@@ -135,7 +135,7 @@ def test_a_backup_without_the_first_holder_does_not_admit_the_second(tmp_path: P
 @pytest.mark.parametrize("proven", [(), ("ACME",)])
 def test_a_client_that_had_left_before_the_upgrade_returns_only_with_proof(tmp_path: Path, proven):
     venue = Venue(tmp_path, "", logic_version=8)
-    venue.listing = Listing("fix:", "", venue.file, is_complete=True)
+    venue.listing = ClientChanges("fix:", "", venue.file, is_complete=True)
     venue.reload("any", compares=True, proven=proven)
     assert venue.is_served == bool(proven)
 
