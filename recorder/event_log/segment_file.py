@@ -2,21 +2,25 @@
 
 import os
 from collections.abc import Iterator
+from contextlib import suppress
 from itertools import groupby, islice
 from pathlib import Path
 
 import lmdb
 
 from seriatim._core.session_index import IndexWriter
-from seriatim.journal.errors import JournalFailed
+from seriatim.journal.errors import JournalError, JournalFailed
 from seriatim.journal.format.layout import segment_path, unfinished_path
 from seriatim.journal.storage.environment import create_environment
 from seriatim.journal.storage.meta_pages import used_bytes
 from seriatim.journal.storage.preallocation import adopt, discard
 from seriatim.recorder.event_log.entries import LAST_KEY, Entries, Entry, SegmentFile, scan_entries
 from seriatim.recorder.event_log.layout import (
+    FIRST_FORMAT,
+    FORMAT,
     LATER_KINDS,
     RECORDS,
+    SEQ_MAX,
     SESSION_CHUNKS,
     is_anchor,
     record_key,
@@ -25,7 +29,7 @@ from seriatim.recorder.event_log.layout import (
 )
 from seriatim.recorder.event_log.record import RecordHeader, check_record
 
-SEQ_END = 2**64 - 1
+SEQ_END = SEQ_MAX
 """Greater than every seq."""
 ENTRIES_PER_COMMIT = 256
 
@@ -37,6 +41,15 @@ def record_header(folder: Path, segment: int, seq: int = SEQ_END - 1) -> RecordH
     with SegmentFile(segment_path(folder, segment)) as file, file.reading() as stored:
         found = stored.last(RECORDS, record_key(seq))
     return None if found is None else check_record(memoryview(found[1]), row_bytes(folder))
+
+
+def stored_format(folder: Path, first_seqs: list[int]) -> int:
+    """The format that these segments need. Damaged ones are skipped, because they will be set aside."""
+    for first_seq in reversed(first_seqs):
+        with suppress(JournalError), SegmentFile(segment_path(folder, first_seq)) as file, file.reading() as stored:
+            if stored.last(SESSION_CHUNKS, LATER_KINDS) is not None:
+                return FORMAT
+    return FIRST_FORMAT
 
 
 def copy_part(source: Path, target: Path, first_seq: int, end_seq: int) -> None:

@@ -130,6 +130,14 @@ def test_a_log_and_its_archive_change_their_format_with_the_first_anchor(tmp_pat
         check(folder, records)
 
 
+@pytest.mark.parametrize("damage", [Path.unlink, lambda path: flip_all(path, b"row_bytes")])
+def test_a_rewritten_description_keeps_the_format(tmp_path: Path, damage):
+    write_both_formats(tmp_path)
+    damage(tmp_path / "log.json")
+    with EventLogWriter(tmp_path, cluster_id=CLUSTER_ID) as writer:
+        assert (writer.emptied, read_meta(tmp_path)["format"]) == (False, 2)
+
+
 def test_the_golden_log_of_format_2(tmp_path: Path):
     with tarfile.open(GOLDEN) as archive:
         for member in archive:
