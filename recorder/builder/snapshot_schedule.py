@@ -23,7 +23,7 @@ PAUSE_FACTOR = 20
 """With a fixed interval, the pause after a snapshot, as a multiple of its duration. The pause ends early after
 `history_interval` commands, so that a point-in-time query never needs a long replay.
 """
-BYTES_PER_COMMAND = 128
+JOURNAL_BYTES_PER_COMMAND = 128
 """With an adaptive interval, this much of the journal counts as a command, if that gives more."""
 
 
@@ -67,7 +67,7 @@ class SnapshotSchedule(Closeable):
             return self._shared is not None
         commands = seq - self._last_seq
         if self._is_adaptive:
-            commands = max(commands, (self.block_bytes - self._last_block_bytes) // BYTES_PER_COMMAND)
+            commands = max(commands, (self.block_bytes - self._last_block_bytes) // JOURNAL_BYTES_PER_COMMAND)
             return self._is_requested or commands >= max(self._every, self._snapshot_bytes // HISTORY_BYTES_PER_COMMAND)
         has_paused = time.monotonic() >= self._next_at or commands >= history_interval(self._snapshot_bytes)
         return has_paused and (self._is_requested or commands >= self._every)

@@ -6,6 +6,7 @@ import sys
 
 import numpy as np
 
+from seriatim._common.numbers import U64_MAX
 from seriatim._core import session_index as native
 from seriatim._core.pages import DerivedSegment
 from seriatim.engine import EVENT, EventArray
@@ -49,7 +50,7 @@ def find_event(stored: Entries, session: int, event: int) -> Entry | None:
 def read_events(stored: Entries, entry: Entry, session: int, event: int, batch_bytes: int) -> SessionEventBatch | None:
     """The batch that holds an event, given the result of `find_event`; None if the segment ends before it."""
     if isinstance(stored, DerivedSegment) and is_anchor(*entry):
-        if (found := native.read_events(stored, session, entry[1], event, min(max(batch_bytes, 0), SEQ_MAX))) is None:
+        if (found := native.read_events(stored, session, entry[1], event, min(max(batch_bytes, 0), U64_MAX))) is None:
             return None
         first_event, epoch, rows, commands = found
         return SessionEventBatch(first_event, epoch, np.frombuffer(rows, EVENT).view(EventArray), commands)

@@ -3,10 +3,10 @@
 from collections.abc import Callable
 from functools import partial
 
+from seriatim._common.numbers import U64_MAX
 from seriatim._core.ledger import without_position_fees
 from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.event_log.checkpoints import StoredCheckpoint, session_checkpoint
-from seriatim.recorder.event_log.layout import SEQ_MAX
 from seriatim.recorder.replay.context import RecorderContext
 from seriatim.recorder.replay.response import chunk_bytes
 from seriatim.recorder.replay.session_source import SessionResponse
@@ -43,7 +43,7 @@ class CheckpointSource(SessionResponse):
         if (newest := self._from_ledger(self._event)) is not None:
             return newest
         self._context.committer.collect()
-        checkpoint = session_checkpoint(self._log, self._session, self._event) or self._from_ledger(SEQ_MAX)
+        checkpoint = session_checkpoint(self._log, self._session, self._event) or self._from_ledger(U64_MAX)
         assert checkpoint is not None
         return checkpoint
 

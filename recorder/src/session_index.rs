@@ -9,7 +9,7 @@ mod reader;
 mod run;
 mod writer;
 
-pub use reader::{Anchor, Segment, SessionRows};
+pub use reader::{Anchor, ROWS_OFFSET, Segment, SessionRows};
 pub use run::RecordIndex;
 pub use writer::IndexWriter;
 

@@ -4,17 +4,19 @@ import os
 import pickle
 import resource
 import signal
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 import numpy as np
 import pytest
 
-from seriatim import Client, ClientConfig, EventLog, RecorderConfig
+from seriatim import Client, ClientConfig, EventLog, RecorderConfig, administer_many
 from seriatim._common.log import Log
 from seriatim._core.follower import Capture
-from seriatim.engine import NewOrder, Side
+from seriatim.engine import CustomerAction, NewOrder, SetCustomerStatus, Side
 from seriatim.journal import JournalReader
 from seriatim.journal.format.layout import scan, snapshot_path
 from seriatim.marketdata import MarketReplica, PublisherConfig, Receiver
@@ -32,7 +34,7 @@ from tests.recorder.test_live_follower import live_venue
 from tests.waiting import TIMEOUT_S, wait_for
 
 ORDERS = 52_000
-"""Enough for every kind of read to fork."""
+"""Enough for a read of a session or a book to fork."""
 
 
 def rest(client: Client, count: int) -> None:
@@ -63,9 +65,7 @@ def test_large_reads_run_in_a_child_and_equal_those_of_a_replay(tmp_path: Path, 
         with EventLog(tmp_path / "log") as log:
             wait_for(lambda: log.next_seq > venue.end_seq)
             stored = session_checkpoint(log, maker.session, 2 * ORDERS)
-        faults = resource.getrusage(resource.RUSAGE_CHILDREN).ru_minflt
         orders = maker.orders()[0]
-        assert resource.getrusage(resource.RUSAGE_CHILDREN).ru_minflt > faults
         assert len(orders) == ORDERS - 1
         assert orders[orders["average_price"] != 0][["filled", "average_price"]].tolist() == [(2, 100.0)]
     for folder in tmp_path / "log", tmp_path / "public":  # a restore can cut them only between two records
@@ -75,6 +75,41 @@ def test_large_reads_run_in_a_child_and_equal_those_of_a_replay(tmp_path: Path, 
         while replayed.last_event(maker.session) < stored.last_event:
             replayed.apply(reader.step().data)
         assert replayed.ledger.checkpoint(maker.session) == stored.data
+
+
+def forked(read: Callable[[], object]) -> tuple[object, bool]:
+    """The result of a read, and whether a child has ended meanwhile."""
+    faults = resource.getrusage(resource.RUSAGE_CHILDREN).ru_minflt
+    return read(), resource.getrusage(resource.RUSAGE_CHILDREN).ru_minflt > faults
+
+
+@pytest.mark.system
+def test_each_large_table_is_read_in_a_child_only_beside_a_follower(tmp_path: Path, aeron_dir: str):
+    reads = {
+        "orders": lambda it: it.ledger.orders_of(it.release(), maker.session),
+        "checkpoint": lambda it: it.ledger.checkpoint_up_to(it.release(), maker.session, 2 * ORDERS),
+        "funds": lambda it: it.write_funds(),
+        "owners": lambda it: it.owners(),
+        "customers": lambda it: it.release().write_customers(None, 2**32 - 1, 0),
+        "credentials": lambda it: it.release().write_credentials(),
+        "named sessions": lambda it: it.named_sessions("").tolist(),
+    }
+    with (
+        live_venue(tmp_path, aeron_dir, snapshot_every=0) as venue,
+        Client(ClientConfig(aeron_dir=aeron_dir, timeout_s=TIMEOUT_S), name="maker") as maker,
+        LedgerReplica() as replayed,
+    ):
+        rest(maker, 17_000)  # too few for the publisher to fork
+        assert not any(administer_many(maker, [SetCustomerStatus(CustomerAction.OPEN, f"c{n}") for n in range(17_000)]))
+        venue.await_shared()
+        with JournalReader(tmp_path / "journal") as reader:
+            while replayed.state.seq < venue.end_seq:
+                replayed.apply(reader.step().data)
+        with venue.python_held():
+            for name, read in reads.items():
+                result, has_forked = forked(partial(read, venue.recorder._replica))
+                assert has_forked, name
+                assert forked(partial(read, replayed)) == (result, False), name
 
 
 def test_recorder_and_publisher_save_one_capture(tmp_path: Path, aeron_dir: str):

@@ -28,7 +28,7 @@ def send_messages(client: Client) -> None:
         client.publish_many("topic", [rng.randbytes(288) for _ in range(BATCH)])
 
 
-@pytest.mark.parametrize(("send", "node_bytes", "recorder_bytes"), [(send_orders, 150, 300), (send_messages, 900, 550)])
+@pytest.mark.parametrize(("send", "node_bytes", "recorder_bytes"), [(send_orders, 20, 300), (send_messages, 900, 550)])
 def test_bytes_written_and_system_calls(tmp_path: Path, aeron_dir: str, send, node_bytes: int, recorder_bytes: int):
     """A node writes each block twice: to the write-ahead log, and to a segment."""
     settings = {"journal": tmp_path / "journal", "aeron_dir": aeron_dir}
@@ -43,6 +43,7 @@ def test_bytes_written_and_system_calls(tmp_path: Path, aeron_dir: str, send, no
             blocks = node._writer.checkpoint()
             assert node._writer.wait_prepared(2, TIMEOUT_S)
     # The number of blocks depends on timing. Each may leave most of a page empty in both files.
+    assert blocks < 10 * COMMANDS // BATCH
     assert counts["wchar"] < COMMANDS * node_bytes + blocks * 2 * 4_096
     assert counts["syscr"] + counts["syscw"] < 5 * blocks + 1_000
     with (

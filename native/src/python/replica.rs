@@ -267,19 +267,14 @@ impl ReplicaHandle {
     }
 
     fn named_sessions<'py>(&self, py: Python<'py>, user: UserName) -> Rows<'py> {
-        self.rows(py, |replica| {
-            let own = replica.sessions().iter().filter(|(_, session)| session.owner == user);
-            let rows = own.filter_map(|(id, session)| {
-                let name = **session.name.as_ref()?;
-                Some(NamedSessionRow {
-                    session: id,
-                    has_orders: replica.engine().has_orders(id).into(),
-                    name,
-                    tag: session.tag,
-                })
-            });
-            rows.collect()
-        })
+        let rows = self.read_table(py, true, |replica, out| {
+            for (id, session) in replica.sessions().iter().filter(|(_, session)| session.owner == user) {
+                let Some(&name) = session.name.as_deref() else { continue };
+                let has_orders = replica.engine().has_orders(id).into();
+                out.extend(bytes_of(&NamedSessionRow { session: id, has_orders, name, tag: session.tag }));
+            }
+        })?;
+        Ok(row_bytes(py, &rows))
     }
 
     fn last_event(&self, py: Python<'_>, session: u32) -> PyResult<u64> {

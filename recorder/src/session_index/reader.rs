@@ -6,8 +6,9 @@ use super::{COMMANDS, Entry, RECORDS, Result};
 use messages::{event_record_codec, message_header_codec};
 use std::ops::Range;
 
-/// The offsets at which the rows and the commands begin in their values.
-const ROWS_OFFSET: usize = message_header_codec::ENCODED_LENGTH + event_record_codec::SBE_BLOCK_LENGTH as usize;
+/// The offset of the rows in a record, after its header.
+pub const ROWS_OFFSET: usize = message_header_codec::ENCODED_LENGTH + event_record_codec::SBE_BLOCK_LENGTH as usize;
+/// The offset of the commands in their value, after its checksum.
 const COMMANDS_OFFSET: usize = size_of::<u32>();
 
 /// The storage of one segment.

@@ -183,7 +183,9 @@ impl EventOutput {
             let (mut output, forks, replica) = (self.lock(), replica.is_live(), replica.lock());
             let (replica, mut run) = (replica.as_deref().ok_or_else(closed)?, output.begin_run(None));
             run.seal();
-            run.ledger.prune(replica);
+            if of_all {
+                run.ledger.prune(replica);
+            }
             let sessions = run.ledger.take_due(of_all);
             let capture = Capture::checkpoints(replica, &run.ledger, &sessions, of_all, forks);
             Ok((take(&mut run.state.records.sealed), sessions, capture))

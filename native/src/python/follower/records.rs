@@ -6,13 +6,13 @@ use crate::python::buffer::slice_bytes;
 use crate::python::session_index::RecordIndexHandle;
 use crate::python::waiter::Waiter;
 use aeron_io::wakeup_fd::WakeupFd;
-use messages::{event_record_codec, message_header_codec};
+use messages::event_record_codec;
 use pyo3::prelude::*;
+use recorder::session_index::ROWS_OFFSET as HEADER_BYTES;
 use sequencer::replica::Replica;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-const HEADER_BYTES: usize = message_header_codec::ENCODED_LENGTH + event_record_codec::SBE_BLOCK_LENGTH as usize;
 const CRC_OFFSET: usize = HEADER_BYTES - size_of::<u32>();
 /// A record is sealed once it covers this many bytes of blocks, or has this many bytes of rows. Smaller records need
 /// more index entries, and larger ones slow down the lookup of one command.
