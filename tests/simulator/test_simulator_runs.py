@@ -68,7 +68,7 @@ def test_no_seed_violates_an_invariant_of_a_cluster_and_everything_is_exercised(
     ("options", "seeds", "changes"),
     [
         ("--steps 15000", 40, ("fallbacks", "returns_to_udp", "events_taken_back")),
-        ("--nodes 3", 120, ("leaders_followed",)),
+        ("--nodes 3", 240, ("leaders_followed",)),
     ],
 )
 def test_the_production_client_delivers_every_event_across_changes_of_path_and_leader(
