@@ -7,6 +7,7 @@ compares. While a publisher shares a recorder's replica, one capture serves both
 import time
 from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import suppress
 from pathlib import Path
 from threading import Lock
 
@@ -15,6 +16,7 @@ from seriatim._common.limits import AdaptiveInterval
 from seriatim._core.follower import Agent, Capture
 from seriatim.errors import SnapshotRefused
 from seriatim.journal import JournalError
+from seriatim.journal.format.layout import scan, snapshot_path
 from seriatim.journal.storage.claims import WarningLogger
 from seriatim.sequencer.recovery.snapshot_store import HISTORY_BYTES_PER_COMMAND, history_interval, store_snapshot
 from seriatim.sequencer.replica import Replica, read_state
@@ -25,6 +27,13 @@ PAUSE_FACTOR = 20
 """
 JOURNAL_BYTES_PER_COMMAND = 128
 """With an adaptive interval, this much of the journal counts as a command, if that gives more."""
+
+
+def _newest_bytes(folder: Path) -> int:
+    """The size of the newest snapshot; 0 if there is none."""
+    with suppress(OSError, JournalError):
+        return sum(snapshot_path(folder, index).stat().st_size for index in scan(folder).snapshots[-1:])
+    return 0
 
 
 class SnapshotSchedule(Closeable):
@@ -39,7 +48,7 @@ class SnapshotSchedule(Closeable):
         self._log = log
         self.block_bytes = 0
         """The size of the blocks after `start_seq`, which the caller updates."""
-        self._last_seq, self._last_block_bytes, self._snapshot_bytes = start_seq, 0, 0
+        self._last_seq, self._last_block_bytes, self._snapshot_bytes = start_seq, 0, _newest_bytes(folder)
         self._host: SnapshotSchedule | None = None
         self._guest: tuple[SnapshotSchedule, Replica] | None = None
         self._guest_lock = Lock()
