@@ -8,6 +8,7 @@ from typing import Any
 
 import click
 
+from seriatim._core.follower import Capture
 from seriatim.auth.keys import read_key
 from seriatim.cluster.config import load_cluster
 from seriatim.cluster.listening import local_channel
@@ -99,6 +100,7 @@ def command(*, key_file: Path | None, once: bool, parent_exited: Callable[[], bo
         --requests 'aeron:udp?endpoint=127.0.0.1:9304'
     """
     config = publisher_config(key=read_key(key_file), **options)
+    Capture.allow_forks()
     with stop_signals() as stopped:
         return rebuilding(lambda: publish(config, lambda: stopped.is_set() or parent_exited(), once=once))
 

@@ -10,6 +10,7 @@ from typing import Any
 
 import click
 
+from seriatim._core.follower import Capture
 from seriatim.auth.users import read_credentials
 from seriatim.cluster.config import load_cluster
 from seriatim.cluster.listening import local_channel
@@ -117,6 +118,7 @@ def command(
     if once and marketdata is not None:
         raise click.UsageError("--once publishes nothing; run `seriatim marketdata --once` for the public log")
     public = None if marketdata is None else companion_config(marketdata, config)
+    Capture.allow_forks()
     with stop_signals() as stopped:
         return rebuilding(
             lambda: record(config, public, files, once=once, stopped=stopped, parent_exited=parent_exited)

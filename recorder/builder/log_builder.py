@@ -16,7 +16,7 @@ import numpy as np
 
 from seriatim._aliases import with_member_aliases
 from seriatim._common.log import Log
-from seriatim._core.follower import SealedRecord
+from seriatim._core.follower import Capture, SealedRecord
 from seriatim.aeron import Aeron
 from seriatim.engine import EVENT
 from seriatim.errors import PositionGone, RecorderFailed
@@ -638,6 +638,11 @@ class LogBuilder(ABC, Generic[S]):
             self.live.poll(self._follower.on_ring_since)
         self._repair(self._damage_watch.poll())
         self._check_member()
+        if Capture.take_fork_failure():
+            self.log.warning(
+                "a fork has failed, so market data pauses for snapshots and large queries during the next ten minutes; "
+                "check the limits on memory and tasks"
+            )
         self._advance_claim()
         if self._retention is not None:
             self._retention.do_work()

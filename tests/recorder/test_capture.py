@@ -4,6 +4,8 @@ import os
 import pickle
 import resource
 import signal
+import subprocess
+import sys
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
@@ -14,8 +16,10 @@ import numpy as np
 import pytest
 
 from seriatim import Client, ClientConfig, EventLog, RecorderConfig, administer_many
+from seriatim._common.limits import SNAPSHOT_EVERY
 from seriatim._common.log import Log
 from seriatim._core.follower import Capture
+from seriatim.client import Link
 from seriatim.engine import CustomerAction, NewOrder, SetCustomerStatus, Side
 from seriatim.journal import JournalReader
 from seriatim.journal.format.layout import scan, snapshot_path
@@ -35,6 +39,11 @@ from tests.waiting import TIMEOUT_S, wait_for
 
 ORDERS = 52_000
 """Enough for a read of a session or a book to fork."""
+
+
+@pytest.fixture(autouse=True)
+def _allow_forks() -> None:
+    Capture.allow_forks()
 
 
 def rest(client: Client, count: int) -> None:
@@ -85,6 +94,7 @@ def forked(read: Callable[[], object]) -> tuple[object, bool]:
 
 @pytest.mark.system
 def test_each_large_table_is_read_in_a_child_only_beside_a_follower(tmp_path: Path, aeron_dir: str):
+    config = ClientConfig(aeron_dir=aeron_dir, timeout_s=TIMEOUT_S)
     reads = {
         "orders": lambda it: it.ledger.orders_of(it.release(), maker.session),
         "checkpoint": lambda it: it.ledger.checkpoint_up_to(it.release(), maker.session, 2 * ORDERS),
@@ -96,9 +106,11 @@ def test_each_large_table_is_read_in_a_child_only_beside_a_follower(tmp_path: Pa
     }
     with (
         live_venue(tmp_path, aeron_dir, snapshot_every=0) as venue,
-        Client(ClientConfig(aeron_dir=aeron_dir, timeout_s=TIMEOUT_S), name="maker") as maker,
+        Client(config, name="maker") as maker,
+        Link(config) as link,
         LedgerReplica() as replayed,
     ):
+        link.sessions(17_000)
         rest(maker, 17_000)  # too few for the publisher to fork
         assert not any(administer_many(maker, [SetCustomerStatus(CustomerAction.OPEN, f"c{n}") for n in range(17_000)]))
         venue.await_shared()
@@ -110,6 +122,20 @@ def test_each_large_table_is_read_in_a_child_only_beside_a_follower(tmp_path: Pa
                 result, has_forked = forked(partial(read, venue.recorder._replica))
                 assert has_forked, name
                 assert forked(partial(read, replayed)) == (result, False), name
+
+
+def take_a_snapshot(folder: str, aeron_dir: str) -> None:
+    with live_venue(Path(folder), aeron_dir) as venue:
+        venue.await_shared()
+        assert not forked(lambda: [venue.trade(1, 1_900), wait_for(lambda: venue.recorder.snapshots.taken)])[1]
+
+
+@pytest.mark.system
+def test_a_users_program_does_not_fork(tmp_path: Path, aeron_dir: str):
+    """A fork would deadlock in OpenBLAS while another thread uses it."""
+    code = f"import sys; from {__name__} import take_a_snapshot; take_a_snapshot(*sys.argv[1:])"
+    command = sys.executable, "-c", code, tmp_path, aeron_dir
+    subprocess.run(command, cwd=Path(__file__).parents[2], check=True, timeout=TIMEOUT_S)
 
 
 def test_recorder_and_publisher_save_one_capture(tmp_path: Path, aeron_dir: str):
@@ -125,7 +151,8 @@ def test_recorder_and_publisher_save_one_capture(tmp_path: Path, aeron_dir: str)
 
 
 @pytest.mark.system
-def test_a_child_holds_no_file_and_its_death_costs_one_snapshot(tmp_path: Path, aeron_dir: str):
+@pytest.mark.parametrize("fault", [signal.SIGKILL, signal.SIGSTOP])
+def test_a_child_holds_no_file_and_its_failure_costs_one_snapshot(tmp_path: Path, aeron_dir: str, fault: int):
     journal, options = tmp_path / "journal", ("--snapshot-every", "1", "--segment-mib", "256")
     with running(tmp_path, aeron_dir, is_recorded=False), Client(ClientConfig(aeron_dir=aeron_dir)) as client:
         client.call(instrument())
@@ -137,12 +164,15 @@ def test_a_child_holds_no_file_and_its_death_costs_one_snapshot(tmp_path: Path, 
                 for child in children(recorder.process.pid):
                     with suppress(FileNotFoundError, ProcessLookupError):
                         if os.listdir(f"/proc/{child}/fd") == ["0"]:
-                            os.kill(child, signal.SIGKILL)
+                            os.kill(child, fault)
                 return recorder.logged("snapshot failed")
 
             assert "has died" in wait_for(kill_a_child)[0]["error"]
-            newest = max(scan(journal).snapshots)
-            wait_for(lambda: [client.call(instrument()), max(scan(journal).snapshots) > newest][-1])
+            recorder.wait_for("a fork has failed")
+            assert not children(recorder.process.pid)
+            if fault == signal.SIGKILL:  # after a hang, `PAUSE_FACTOR` delays the next one by minutes
+                newest = max(scan(journal).snapshots)
+                wait_for(lambda: [client.call(instrument()), max(scan(journal).snapshots) > newest][-1])
 
 
 @pytest.mark.parametrize("kind", [RecorderConfig, PublisherConfig])
@@ -165,3 +195,10 @@ def test_only_the_default_interval_follows_the_sizes(
     assert [schedule.is_due(due_commands - 1), schedule.is_due(due_commands)] == [False, True]
     schedule.block_bytes += 1
     assert schedule.is_due(1) == (due_bytes is not None)
+
+
+def test_the_default_interval_follows_the_newest_snapshot_after_a_restart(tmp_path: Path):
+    for index, size_bytes in (1, 1_000), (2, 4_000_000):
+        snapshot_path(tmp_path, index).write_bytes(bytes(size_bytes))
+    with SnapshotSchedule(tmp_path, SNAPSHOT_EVERY, bytes(16), 0, Log("test")) as schedule:
+        assert [schedule.is_due(499_999), schedule.is_due(500_000)] == [False, True]

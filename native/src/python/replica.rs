@@ -89,16 +89,14 @@ impl ReplicaHandle {
         detached(py, || forked::read(start).map(|(value, mut parts)| (value, parts.remove(0))))
     }
 
-    /// Returns the bytes that `write` makes of a table that may have an entry for each owner, wallet or session.
+    /// Returns the bytes that `write` makes of a table with about this many `entries`.
     fn read_table(
         &self,
         py: Python<'_>,
-        is_whole: bool,
+        entries: impl Fn(&Replica) -> usize + Sync,
         write: impl Fn(&Replica, &mut Vec<u8>) + Sync,
     ) -> PyResult<Vec<u8>> {
-        let start =
-            |replica: &Replica| self.job(if is_whole { table_entries(replica) } else { 0 }, |out| write(replica, out));
-        Ok(self.read_large(py, |replica| ((), start(replica)))?.1)
+        Ok(self.read_large(py, |replica| ((), self.job(entries(replica), |out| write(replica, out))))?.1)
     }
 
     /// Runs `call` without the GIL.
@@ -130,8 +128,12 @@ impl ReplicaHandle {
     }
 }
 
-fn table_entries(replica: &Replica) -> usize {
-    replica.engine().owner_entries().max(replica.sessions().count() as usize)
+fn owner_entries(replica: &Replica) -> usize {
+    replica.engine().owner_entries()
+}
+
+fn session_entries(replica: &Replica) -> usize {
+    replica.sessions().count() as usize
 }
 
 pub fn closed() -> Error {
@@ -210,7 +212,8 @@ impl ReplicaHandle {
     }
 
     fn write_funds(&self, py: Python<'_>, owner: Option<UserName>) -> PyResult<Vec<u8>> {
-        self.read_table(py, owner.is_none(), |replica, out| replica.engine().write_funds(owner.as_ref(), out))
+        let entries = |replica: &Replica| if owner.is_none() { owner_entries(replica) } else { 1 };
+        self.read_table(py, entries, |replica, out| replica.engine().write_funds(owner.as_ref(), out))
     }
 
     fn write_customers(
@@ -224,7 +227,7 @@ impl ReplicaHandle {
             let engine = replica.engine();
             let changed = engine.customers_changed_after(revision).filter(|_| generation == replica.generation());
             let names = name.as_ref().map(|name| [name].into()).or_else(|| changed.map(Iterator::collect));
-            let entries = names.as_ref().map_or(table_entries(replica), BTreeSet::len);
+            let entries = names.as_ref().map_or(owner_entries(replica), BTreeSet::len);
             (
                 (replica.generation(), names.is_none()),
                 self.job(entries, |out| engine.write_customers(names.clone(), out)),
@@ -234,7 +237,7 @@ impl ReplicaHandle {
     }
 
     fn write_credentials(&self, py: Python<'_>) -> PyResult<Vec<u8>> {
-        self.read_table(py, true, |replica, out| replica.engine().write_credentials(out))
+        self.read_table(py, owner_entries, |replica, out| replica.engine().write_credentials(out))
     }
 
     fn write_owner(&self, py: Python<'_>, name: UserName) -> PyResult<(UserName, bool, u8, Vec<u8>)> {
@@ -254,7 +257,7 @@ impl ReplicaHandle {
     }
 
     fn owners(&self, py: Python<'_>) -> PyResult<Owners> {
-        let bytes = self.read_table(py, true, |replica, out| {
+        let bytes = self.read_table(py, session_entries, |replica, out| {
             owners(replica)
                 .into_iter()
                 .for_each(|(owner, (user, label))| out.extend(bytes_of(&OwnerRow { owner, user, label })));
@@ -267,7 +270,7 @@ impl ReplicaHandle {
     }
 
     fn named_sessions<'py>(&self, py: Python<'py>, user: UserName) -> Rows<'py> {
-        let rows = self.read_table(py, true, |replica, out| {
+        let rows = self.read_table(py, session_entries, |replica, out| {
             for (id, session) in replica.sessions().iter().filter(|(_, session)| session.owner == user) {
                 let Some(&name) = session.name.as_deref() else { continue };
                 let has_orders = replica.engine().has_orders(id).into();

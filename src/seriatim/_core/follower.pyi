@@ -57,7 +57,15 @@ class Backlog:
 
 @final
 class Capture:
-    """The encoded parts of the state at one position. For a replica on a ring, a forked child encodes them."""
+    """The encoded parts of the state at one position. For a replica on a ring, a forked child may encode them."""
+
+    @staticmethod
+    def allow_forks() -> None:
+        """Let this process fork for captures and other large reads. It must run no code of a user."""
+
+    @staticmethod
+    def take_fork_failure() -> bool:
+        """True if a fork was refused, or a child has died or hung, since the last call."""
 
     @staticmethod
     def snapshots(
@@ -70,8 +78,8 @@ class Capture:
     @property
     def state(self) -> State: ...
     def take(self, start: int, end: int) -> list[bytes]:
-        """Wait for these parts, and give them up. Raises SnapshotRefused if the child has died. That happens once,
-        because later captures do not fork.
+        """Wait for these parts, and give them up. Raises SnapshotRefused if the child has died or hangs. The next
+        captures then do not fork.
         """
 
 @final

@@ -2,7 +2,7 @@
 
 use super::agent::Agent;
 use crate::engine::instruments::RowWithMinimums;
-use crate::forked::{Job, Parts};
+use crate::forked::{self, Job, Parts};
 use crate::python::buffer::slice_bytes;
 use crate::python::call::{detached, lock};
 use crate::python::ledger::{FixLedger, LedgerHandle};
@@ -12,7 +12,6 @@ use crate::sequencer::replica::State;
 use pyo3::prelude::*;
 use sequencer::replica::Replica;
 use sequencer::replica::snapshot::ClusterId;
-use sequencer_io::error::{Code, Error};
 use std::sync::Mutex;
 
 #[pyclass(frozen, module = "seriatim._core.follower")]
@@ -89,11 +88,20 @@ impl Capture {
         detached(py, || agent.between_records(capture))
     }
 
+    #[staticmethod]
+    fn allow_forks() {
+        forked::allow();
+    }
+
+    #[staticmethod]
+    fn take_fork_failure() -> bool {
+        forked::take_failure()
+    }
+
     fn take(&self, py: Python<'_>, start: usize, end: usize) -> PyResult<Parts> {
         detached(py, || {
             let mut job = lock(&self.job);
-            let failed = || Error::new(Code::BadSnapshot, "the process that was saving the state has died");
-            let mut parts = job.take().ok_or_else(failed)?.finish()?;
+            let mut parts = job.take().ok_or_else(forked::child_died)?.finish()?;
             let taken = parts[start..end].iter_mut().map(std::mem::take).collect();
             *job = Some(Job::Done(parts));
             Ok(taken)
