@@ -60,7 +60,7 @@ class ClientLister:
         self._node_store: SettingsStore | None = None
 
     def identify(self, follower: CredentialFollower) -> None:
-        """Start a `ClientChanges` for the gateway's file. Call it before the first `update`."""
+        """Start the `ClientChanges` of the gateway's file. Call it before the first `update`."""
         self._follower, file = follower, follower.file
         self._changes = ClientChanges(self._prefix, self._config().user, file, is_complete=follower.is_complete)
         self._node_store = venue_store(file.parent) if file and is_generated(file) else None
@@ -151,31 +151,31 @@ class ClientLister:
 
     def _list(self, config: ClientConfig, compares: bool) -> bool:
         """Send the differences. Return False if the venue is too old for them."""
-        listing, logged, generation = self._changes, None, 0
-        if not (listing.clients or self._listed or listing.id):
+        changes, logged, generation = self._changes, None, 0
+        if not (changes.clients or self._listed or changes.id):
             return True
         if self._may_be_restored:
             with suppress(LogonRefused), operator_client(with_learned_members(config)) as client:
                 if (generation := client.generation) == self._generation:
                     # A failover must not make all wait for a recorder, but a journal copied by hand looks the same.
-                    self._release(self._listed, listing.reused())
+                    self._release(self._listed, changes.reused())
         try:
             if compares:
                 generation, logged = self._query(config, generation)
         except FollowRefused:  # without the role `gateway`, it lists nobody
-            self._bar_successors(config, listing.clients)
+            self._bar_successors(config, changes.clients)
             return True
         if compares and logged is None:
             return False
         outdated = self._follower.view.outdated() if self._follower else ()
-        if commands := listing.commands(logged, outdated):
+        if commands := changes.commands(logged, outdated):
             with operator_client(with_learned_members(config)) as client:
                 if client.logic_version < CUSTOMERS_LOGIC_VERSION:
                     return False
                 rejected = self._send(client, commands)
                 generation = client.generation if compares else 0
             self._bar_successors(config, rejected | (self._barred - {*commands.values()}))
-        listing.confirm(logged, outdated)
+        changes.confirm(logged, outdated)
         self._generation = generation or self._generation
         return True
 

@@ -11,7 +11,6 @@ from seriatim.journal.storage.preallocation import discard
 from seriatim.journal.system.disk_space import reserve_lock_file
 from seriatim.recorder.event_log.examination import examine
 from seriatim.recorder.event_log.layout import (
-    FIRST_FORMAT,
     LogContents,
     describe,
     format_of,
@@ -73,7 +72,5 @@ def take_ownership(folder: Path, cluster_id: bytes, row: np.dtype = EVENT, *, ca
         for first_seq in contents.segments:
             reserve_lock_file(segment_path(folder, first_seq))
     if meta != expected_meta:
-        write_meta(
-            folder, cluster_id, row, FIRST_FORMAT if is_other_format else stored_format(folder, contents.segments)
-        )
+        write_meta(folder, cluster_id, row, stored_format(folder))
     return is_other_format

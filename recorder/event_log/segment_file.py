@@ -25,6 +25,7 @@ from seriatim.recorder.event_log.layout import (
     is_anchor,
     record_key,
     row_bytes,
+    segments,
     seq_of_entry,
 )
 from seriatim.recorder.event_log.record import RecordHeader, check_record
@@ -43,9 +44,9 @@ def record_header(folder: Path, segment: int, seq: int = SEQ_END - 1) -> RecordH
     return None if found is None else check_record(memoryview(found[1]), row_bytes(folder))
 
 
-def stored_format(folder: Path, first_seqs: list[int]) -> int:
-    """The format that these segments need. Damaged ones are skipped, because they will be set aside."""
-    for first_seq in reversed(first_seqs):
+def stored_format(folder: Path) -> int:
+    """The format that a log's segments need. Damaged ones are skipped, because they will be set aside."""
+    for first_seq in reversed(segments(folder)):
         with suppress(JournalError), SegmentFile(segment_path(folder, first_seq)) as file, file.reading() as stored:
             if stored.last(SESSION_CHUNKS, LATER_KINDS) is not None:
                 return FORMAT
