@@ -6,7 +6,6 @@ use crate::python::buffer::slice_bytes;
 use crate::python::session_index::RecordIndexHandle;
 use crate::python::waiter::Waiter;
 use aeron_io::wakeup_fd::WakeupFd;
-use messages::event_record_codec;
 use pyo3::prelude::*;
 use recorder::session_index::ROWS_OFFSET as HEADER_BYTES;
 use sequencer::replica::Replica;
