@@ -274,10 +274,10 @@ impl Replica {
         if block.previous != self.log.hash {
             return Err(BlockError::Chain);
         }
-        let mut prefetcher = FramePrefetcher::new(&bytes[BLOCK_HEADER_BYTES..], self);
+        let mut prefetcher = FramePrefetcher::new(&bytes[BLOCK_HEADER_BYTES..], &mut self.engine, &self.sessions);
         for frame in block.frames() {
             if let Some(prefetcher) = &mut prefetcher {
-                prefetcher.step(self);
+                prefetcher.step(&mut self.engine, &self.sessions);
             }
             let frame = frame?;
             let applied = self.apply(&frame)?;

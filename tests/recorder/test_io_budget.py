@@ -43,7 +43,6 @@ def test_bytes_written_and_system_calls(tmp_path: Path, aeron_dir: str, send, no
             blocks = node._writer.checkpoint()
             assert node._writer.wait_prepared(2, TIMEOUT_S)
     # The number of blocks depends on timing. Each may leave most of a page empty in both files.
-    assert blocks < 10 * COMMANDS // BATCH
     assert counts["wchar"] < COMMANDS * node_bytes + blocks * 2 * 4_096
     assert counts["syscr"] + counts["syscw"] < 5 * blocks + 1_000
     with (

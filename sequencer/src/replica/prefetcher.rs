@@ -1,9 +1,9 @@
 //! Prefetches the sessions of upcoming commands, and announces those to the engine, so that it can prefetch for large
 //! books and many wallets.
 
-use super::Replica;
 use crate::log::block::Frames;
-use engine::LOOKAHEAD;
+use crate::session::table::Sessions;
+use engine::{Engine, LOOKAHEAD};
 
 /// Number of frames between the prefetch of a session and that of its outcomes.
 const SESSION_STRIDE: usize = 4;
@@ -18,21 +18,21 @@ pub(crate) struct FramePrefetcher<'a> {
 impl<'a> FramePrefetcher<'a> {
     /// Announces the first frames. Returns `None` if the engine would not benefit.
     #[inline]
-    pub fn new(frames: &'a [u8], replica: &mut Replica) -> Option<Self> {
+    pub fn new(frames: &'a [u8], engine: &mut Engine, sessions: &Sessions) -> Option<Self> {
         let prefetcher = Self { upcoming: Frames { rest: frames }, senders: [0; _] };
-        let mut prefetcher = replica.engine.should_prefetch().then_some(prefetcher)?;
+        let mut prefetcher = engine.should_prefetch().then_some(prefetcher)?;
         for _ in 0..LOOKAHEAD {
             if prefetcher.upcoming.rest.is_empty() {
                 break;
             }
-            prefetcher.step(replica);
+            prefetcher.step(engine, sessions);
         }
         Some(prefetcher)
     }
 
     /// Announces one more frame. Call it before executing each frame.
     #[inline(never)]
-    pub fn step(&mut self, Replica { engine, sessions, .. }: &mut Replica) {
+    pub fn step(&mut self, engine: &mut Engine, sessions: &Sessions) {
         let frame = self.upcoming.next().and_then(Result::ok);
         let command = frame.map(|frame| frame.command).filter(|command| command.session != 0 && command.number != 0);
         let (sender, [newest, second, third, oldest]) = (command.map_or(0, |command| command.session), self.senders);

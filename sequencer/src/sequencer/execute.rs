@@ -24,12 +24,12 @@ impl Sequencer {
     fn execute_in_block(&mut self, last: u64, egress: &mut impl FrameSink) -> Result<(), BlockError> {
         let Self { blocks, replica, intake, positions, .. } = self;
         let frames = blocks.unexecuted();
-        let mut prefetcher = FramePrefetcher::new(frames, replica);
+        let mut prefetcher = FramePrefetcher::new(frames, &mut replica.engine, &replica.sessions);
         let (mut rest, mut sender) = (frames, 0);
         loop {
             lines_ahead(rest).for_each(prefetch);
             if let Some(prefetcher) = &mut prefetcher {
-                prefetcher.step(replica);
+                prefetcher.step(&mut replica.engine, &replica.sessions);
             }
             // Nearly all frames are plain, that is, order commands without trailing data. They take a fast path.
             let (session, length) = match SequencedFrame::read_plain(rest) {
