@@ -243,7 +243,9 @@ def test_a_recorder_closes_the_segments_that_it_removes(venue_folder: Path, aero
 
 
 def test_archived_segments_are_set_aside_when_another_log_replaces_them(venue_folder: Path):
-    archive, other = venue_folder / "archive", venue_folder / "log"
+    archive, other = venue_folder / "archive", venue_folder / "other-log"
+    make_journal(venue_folder / "other-journal", 100)
+    record_once(venue_folder / "other-journal", other)
     record(venue_folder, keep_bytes=0, archive=archive)
     archived = logged(archive)
     with Meta(venue_folder / "journal") as meta:
@@ -251,8 +253,7 @@ def test_archived_segments_are_set_aside_when_another_log_replaces_them(venue_fo
             archive_segment(other, 1, archive, meta.cluster_id, EVENT)
     (quarantine,) = archive.glob("set-aside-*")
     assert np.array_equal(logged(quarantine), archived)
-    events = logged(other)
-    assert np.array_equal(logged(archive), events[events["seq"] < segments(other)[1]])
+    assert np.array_equal(logged(archive), logged(other))
 
 
 def test_a_journal_is_truncated_by_age_and_its_archive_has_a_snapshot_per_segment(venue_folder: Path):
