@@ -211,6 +211,7 @@ class RelayService:
         connection = VenueConnection(self._connect(), self._routes, connect, self._counts, self._quota)
         try:
             await wait_connected(connection, self._routes)
+            await send_headers(context)
             await exchange(connection, self._watch, requests, context, messages)
         finally:
             with suppress(AeronError):
@@ -242,6 +243,17 @@ async def wait_connected(connection: VenueConnection, routes: VenueRoutes) -> No
                 routes.skip_recorder(connection.channel)
             raise VenueUnavailable(f"the gateway cannot reach a {'recorder' if connection.is_to_recorder else 'node'}")
         await asyncio.sleep(PARK_S)
+
+
+async def send_headers(context: Any) -> None:
+    """Send the response's headers, even if this task is cancelled meanwhile. gRPC notes them as sent only when the
+    operation returns. After a cancelled first write, `abort` would repeat them and fail, and the call would never end.
+    """
+    sending = asyncio.ensure_future(context.send_initial_metadata(()))
+    try:
+        await asyncio.shield(sending)
+    finally:
+        await sending
 
 
 async def exchange(

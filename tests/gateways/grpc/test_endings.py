@@ -1,5 +1,6 @@
 """The gRPC gateway ends a half-closed call after the last response, and times out a call whose client hangs."""
 
+import asyncio
 import queue
 import subprocess
 import sys
@@ -11,6 +12,7 @@ from contextlib import contextmanager
 import grpc
 import pytest
 
+from seriatim._transport.grpc_framing import pack
 from seriatim.auth._follow_proof import PROTOCOL_VERSION as FOLLOW_VERSION
 from seriatim.auth._follow_proof import proof_of
 from seriatim.config import ClientConfig
@@ -111,6 +113,20 @@ def test_a_half_closed_call_fails_if_its_last_response_does_not_come(
         client.log_on()
         with suspended(venue), pytest.raises(grpc.RpcError, match="responses may be missing"):
             remaining_frames(client)
+
+
+def test_a_call_that_fails_during_its_first_response_gets_its_status(address: str, monkeypatch: pytest.MonkeyPatch):
+    writing, forward_requests = asyncio.Event(), server.forward_requests
+
+    async def fail_during_the_write(*arguments):
+        await forward_requests(*arguments)
+        await writing.wait()
+        raise ValueError("a malformed message")
+
+    monkeypatch.setattr(server, "pack", lambda messages: writing.set() or pack(messages))
+    monkeypatch.setattr(server, "forward_requests", fail_during_the_write)
+    with pytest.raises(grpc.RpcError, match="a malformed message"), raw_call(address) as client:
+        list(client.frames)
 
 
 @pytest.mark.system
