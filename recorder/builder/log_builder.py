@@ -638,10 +638,11 @@ class LogBuilder(ABC, Generic[S]):
             self.live.poll(self._follower.on_ring_since)
         self._repair(self._damage_watch.poll())
         self._check_member()
-        if Capture.take_fork_failure():
+        if retry_after_s := Capture.take_fork_failure():
             self.log.warning(
-                "a fork has failed, so market data pauses for snapshots and large queries during the next ten minutes; "
-                "check the limits on memory and tasks"
+                "a fork has failed, so market data pauses for snapshots and large queries until it is retried; "
+                "check the limits on memory and tasks",
+                retry_after_s=retry_after_s,
             )
         self._advance_claim()
         if self._retention is not None:

@@ -64,8 +64,8 @@ class Capture:
         """Let this process fork for captures and other large reads. It must run no code of a user."""
 
     @staticmethod
-    def take_fork_failure() -> bool:
-        """True if a fork was refused, or a child has died or hung, since the last call."""
+    def take_fork_failure() -> int | None:
+        """The seconds without forks, if one was refused, or a child has died or hung, since the last call."""
 
     @staticmethod
     def snapshots(

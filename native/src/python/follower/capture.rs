@@ -94,8 +94,8 @@ impl Capture {
     }
 
     #[staticmethod]
-    fn take_fork_failure() -> bool {
-        forked::take_failure()
+    fn take_fork_failure() -> Option<u64> {
+        forked::take_failure().map(|pause| pause.as_secs())
     }
 
     fn take(&self, py: Python<'_>, start: usize, end: usize) -> PyResult<Parts> {
