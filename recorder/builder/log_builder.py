@@ -37,8 +37,8 @@ from seriatim.recorder.builder.live_node import LiveNode
 from seriatim.recorder.builder.snapshot_schedule import SnapshotSchedule
 from seriatim.recorder.event_log import EventLogWriter, SegmentEnd, examine
 from seriatim.recorder.event_log.examination import examine_segments
-from seriatim.recorder.event_log.layout import read_start, segments
-from seriatim.recorder.event_log.segment_file import SEQ_END, record_header
+from seriatim.recorder.event_log.layout import SEQ_MAX, read_start, segments
+from seriatim.recorder.event_log.segment_file import record_header
 from seriatim.recorder.truncation.holds import Hold
 from seriatim.recorder.truncation.log_retention import LogRetention, LogSettings
 from seriatim.sequencer.replica import Replica, State
@@ -422,9 +422,9 @@ class LogBuilder(ABC, Generic[S]):
         Logs the part that cannot be rebuilt. Raises `EventLogDamaged` if the log cannot even be continued.
         """
         config, first_seq = self._settings, damaged.next_seq or damaged.first_seq
-        end_seq = next((seq for seq in segments(config.log) if seq > first_seq), SEQ_END)
+        end_seq = next((seq for seq in segments(config.log) if seq > first_seq), SEQ_MAX)
         seq = first_rebuildable_seq(config.journal, self._snapshot_folder, config.key, type(self._replica), self.log)
-        if seq is None and end_seq == SEQ_END:
+        if seq is None and end_seq == SEQ_MAX:
             raise EventLogDamaged(
                 f"the {self.log_name} in {config.log} is damaged from seq {first_seq} on ({damaged.problem}), and "
                 "there is no snapshot from which the truncated journal can rebuild it: restore that segment from a "

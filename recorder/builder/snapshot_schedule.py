@@ -48,7 +48,8 @@ class SnapshotSchedule(Closeable):
         self._log = log
         self.block_bytes = 0
         """The size of the blocks after `start_seq`, which the caller updates."""
-        self._last_seq, self._last_block_bytes, self._snapshot_bytes = start_seq, 0, _newest_bytes(folder)
+        self._last_seq, self._last_block_bytes = start_seq, 0
+        self._snapshot_bytes = _newest_bytes(folder) if self.is_enabled else 0
         self._host: SnapshotSchedule | None = None
         self._guest: tuple[SnapshotSchedule, Replica] | None = None
         self._guest_lock = Lock()

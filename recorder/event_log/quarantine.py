@@ -11,8 +11,8 @@ from seriatim._common.atomic_files import sync_folder
 from seriatim.journal.format.layout import lock_path, segment_path
 from seriatim.journal.storage.claims import lower_claims
 from seriatim.journal.system.permissions import FOLDER_MODE
-from seriatim.recorder.event_log.layout import META_NAME, segments
-from seriatim.recorder.event_log.segment_file import SEQ_END, copy_part, record_header
+from seriatim.recorder.event_log.layout import META_NAME, SEQ_MAX, segments
+from seriatim.recorder.event_log.segment_file import copy_part, record_header
 
 
 def set_aside(folder: Path, seq: int) -> Path | None:
@@ -37,7 +37,7 @@ def set_aside(folder: Path, seq: int) -> Path | None:
     sync_folder(folder)
     if is_split:  # a crash between the two copies leaves the segment whole
         path = segment_path(folder, segment)
-        copy_part(path, segment_path(target, cut_seq), cut_seq, SEQ_END)
+        copy_part(path, segment_path(target, cut_seq), cut_seq, SEQ_MAX)
         copy_part(path, path, 0, cut_seq)
     return target
 

@@ -30,12 +30,10 @@ from seriatim.recorder.event_log.layout import (
 )
 from seriatim.recorder.event_log.record import RecordHeader, check_record
 
-SEQ_END = SEQ_MAX
-"""Greater than every seq."""
 ENTRIES_PER_COMMIT = 256
 
 
-def record_header(folder: Path, segment: int, seq: int = SEQ_END - 1) -> RecordHeader | None:
+def record_header(folder: Path, segment: int, seq: int = SEQ_MAX) -> RecordHeader | None:
     """The header of a segment's last record that begins at or before `seq`; None if there is none. Raises
     `JournalError`, OSError.
     """
