@@ -23,10 +23,20 @@ BATCH_S, BATCH_PACKETS = 0.1, 48
 """Without subscribers the feed is read after this time, or sooner if that many packets are expected by then. They fill
 up to half of Aeron's default receiver window.
 """
+BATCH_GROWTH = 1 / 16
+"""The interval grows by at most this share of the time that passes. A busy feed that falls silent has usually stalled,
+and a reader that slept through the burst after it would block the other receivers until it is evicted.
+"""
 CATCH_UP_TIMEOUT_S = 0.1
 """Time that a query waits for the feed's thread, which may be opening streams."""
 RETRY_S = 1.0
 LOSS_CHECK_S = 1.0
+
+
+def next_batch_s(batch_s: float, elapsed_s: float, packets: int) -> float:
+    """The interval that follows `batch_s`, now that `packets` have arrived within `elapsed_s`."""
+    filled_s = elapsed_s * BATCH_PACKETS / packets if packets else BATCH_S
+    return min(BATCH_S, filled_s, batch_s + elapsed_s * BATCH_GROWTH)
 
 
 class BooksConsumer(Protocol):
@@ -122,11 +132,12 @@ class MarketFeed:
                 self._stopped.wait(RETRY_S)
 
     def _follow(self, receiver: HistoryReceiver) -> None:
-        books, polled_at, loss_check_at = receiver.books, time.monotonic(), 0.0
+        books, polled_at, loss_check_at, batch_s = receiver.books, time.monotonic(), 0.0, BATCH_S
         received, skipped = books.received_counts[0], books.feed_state.counts["skipped"]
         while not self._stopped.is_set():
             self._poll(receiver)
             packets, now = books.received_counts[0] - received, time.monotonic()
+            batch_s = next_batch_s(batch_s, now - polled_at, packets)
             if now >= loss_check_at:
                 earlier, skipped, loss_check_at = skipped, books.feed_state.counts["skipped"], now + LOSS_CHECK_S
                 if skipped > earlier:
@@ -137,7 +148,7 @@ class MarketFeed:
                 if not (self._pause_s and self._wait(self._pause_s)):
                     self._wait(RETRY_S, receiver.fileno())
             else:
-                self._wait(min(BATCH_S, (now - polled_at) * BATCH_PACKETS / packets) if packets else BATCH_S)
+                self._wait(batch_s)
             received, polled_at = received + packets, now
 
     def _poll(self, receiver: HistoryReceiver) -> None:

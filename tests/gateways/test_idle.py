@@ -109,10 +109,22 @@ def test_an_unused_gateway_leaves_the_recorder_and_yet_its_first_order_follows_a
         assert HttpClient(http.gateway.port).request("POST", "/orders", body).status == 201
 
 
+@pytest.mark.parametrize("stall_s", [0.005, 0.05, 0.5])
+def test_a_gateway_does_not_sleep_through_the_burst_after_a_stall_of_a_busy_feed(stall_s: float):
+    def interval_after(silence_s: float) -> float:
+        batch_s = market_feed.next_batch_s(market_feed.BATCH_S, 0.1, 2_000)
+        while (silence_s := silence_s - batch_s) > 0:
+            batch_s = market_feed.next_batch_s(batch_s, batch_s, 0)
+        return batch_s
+
+    assert interval_after(stall_s) < 0.003 + stall_s / 10
+    assert interval_after(stall_s + 2) == market_feed.BATCH_S
+
+
 def test_a_query_and_a_subscriber_do_not_wait_for_the_next_batch_of_the_feed(
     venue: MarketVenue, monkeypatch: pytest.MonkeyPatch
 ):
-    for name in ("BATCH_S", "BATCH_PACKETS", "CATCH_UP_TIMEOUT_S", "RETRY_S"):
+    for name in ("BATCH_S", "BATCH_PACKETS", "BATCH_GROWTH", "CATCH_UP_TIMEOUT_S", "RETRY_S"):
         monkeypatch.setattr(market_feed, name, 1_000_000)
     aeron_dir, port = venue.deployment.aeron_dir, free_port()
     key = ApiKey(name="viewer", hash=hash_of(KEYS["viewer"]), scopes=frozenset([Scope.READ]))
