@@ -110,11 +110,34 @@ impl PacketHistory {
         number >= self.from_number
     }
 
-    /// Returns all messages with their numbers.
-    pub fn messages(&self) -> impl Iterator<Item = (u64, EventPosition, Message)> + '_ {
-        self.packets.iter().flat_map(|buffered| {
+    /// Returns the messages with their numbers, from the packet that has `number` on. Each instrument's snapshot calls
+    /// this, so it must not decode the earlier packets.
+    pub fn messages_from(&self, number: u64) -> impl Iterator<Item = (u64, EventPosition, Message)> + '_ {
+        let first = self.packets.partition_point(|buffered| buffered.packet().next_number() <= number);
+        self.packets.range(first..).flat_map(|buffered| {
             let numbered = (buffered.first_number..).zip(messages_of(&buffered.body));
             numbered.map(|(number, (position, message))| (number, position, message))
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::packet::Packetizer;
+
+    #[test]
+    fn a_replay_begins_with_the_packet_that_has_its_first_message() {
+        let (mut packetizer, mut history) = (Packetizer::new(1), PacketHistory::default());
+        for number in 1..=30 {
+            packetizer.push(&EventPosition::default(), &Message::OrderReduced { order_id: number, shown: 1 });
+            if number % 10 == 0 {
+                packetizer.end_packet();
+            }
+        }
+        Packet::split(packetizer.close().bytes()).for_each(|(_, packet)| history.push(&packet));
+        for (from, first) in [(1, 1), (10, 1), (11, 11), (30, 21), (31, 31)] {
+            assert!(history.messages_from(from).map(|(number, ..)| number).eq(first..=30), "from {from}");
+        }
     }
 }

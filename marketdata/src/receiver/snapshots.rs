@@ -66,7 +66,7 @@ impl Receiver {
         self.updates.push(Update::of_snapshot(next_number, &position));
         let history = std::mem::take(&mut self.history);
         let (stream_position, until) = (self.position, self.next_number);
-        for (number, position, message) in history.messages() {
+        for (number, position, message) in history.messages_from(next_number) {
             if position.instrument == instrument && (next_number..until).contains(&number) {
                 self.apply(number, &position, &message);
             }
