@@ -13,14 +13,13 @@ from pathlib import Path
 
 import numpy as np
 
-from seriatim.client import Client, Link
+from seriatim.client import Client
 from seriatim.cluster.clients import venue_config
 from seriatim.engine import Side
 from seriatim.journal.format.layout import scan
-from seriatim.tools.bench.load import terms
-from seriatim.tools.bench.venue.flow import INSTRUMENTS, SESSIONS, generate
+from seriatim.tools.bench.venue import filled_books
+from seriatim.tools.bench.venue.flow import INSTRUMENTS, SESSIONS
 from seriatim.tools.bench.venue.systems import whole_venue
-from seriatim.tools.bench.venue.trial import Trials
 from seriatim.tools.synthetic import limit_orders
 from tests.bus.bus_help import send_all
 from tests.waiting import TIMEOUT_S
@@ -32,7 +31,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--orders", type=int, default=1_000_000)
     parser.add_argument("--seconds", type=float, default=120)
-    options, (opening, flow) = parser.parse_args(), generate(RATE)
+    options = parser.parse_args()
     orders = limit_orders(options.orders)
     orders["instrument"], orders["side"], orders["quantity"] = 1 + np.arange(len(orders)) % INSTRUMENTS, Side.BUY, 1
     orders["price"] = 1 + np.arange(len(orders)) // INSTRUMENTS % 100
@@ -40,15 +39,13 @@ def main() -> None:
         Path(folder, "venue.toml").write_text(
             "[recorder]\nsnapshot-every = 1000\n[marketdata]\nsnapshot-every = 1000\n"
         )
-        with whole_venue(Path(folder), 1) as system:
-            system.venue.administer(*(terms(1 + index) for index in range(INSTRUMENTS)))
+        with whole_venue(Path(folder), 1) as system, filled_books(system, RATE, SESSIONS) as (trials, flow):
             config = venue_config(**system.connection, recorder="aeron:ipc", timeout_s=TIMEOUT_S)
-            with Client(config) as maker, Link(config) as link, ThreadPoolExecutor(1) as thread:
+            with Client(config) as maker, ThreadPoolExecutor(1) as thread:
                 send_all(maker, orders)
-                trials = Trials(system, link.sessions(SESSIONS))
                 maker.orders()
                 trials._await_readers(len(orders))
-                trials.run(opening, RATE, 1)
+                trials.run(flow, RATE, 1)
                 earlier, saved, queries = set(scan(system.venue.journal).snapshots), set(), 0
                 running = thread.submit(trials.run, flow, RATE, options.seconds, is_timed=True)
                 while not wait([running], QUERY_INTERVAL_S).done:

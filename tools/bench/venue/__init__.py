@@ -2,7 +2,8 @@
 
 import os
 from collections import Counter
-from contextlib import closing
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -11,7 +12,7 @@ import click
 from seriatim.client import Link
 from seriatim.cluster.clients import venue_config
 from seriatim.engine import EventKind
-from seriatim.tools.bench.load import terms, wait_prepared
+from seriatim.tools.bench.load import CyclicFlow, terms, wait_prepared
 from seriatim.tools.bench.machine import machine
 from seriatim.tools.bench.options import PREFIX, benchmark
 from seriatim.tools.bench.path.disk import PageWriter
@@ -60,16 +61,23 @@ def measure(nodes: int, rate: int, seconds: float, folder: Path, sessions: int =
     }
 
 
-def measure_system(name: str, system: System, rate: int, seconds: float, sessions: int) -> dict[str, Any]:
-    """Fill the books, time the orders at `rate`, and search for the rate that is sustained for `seconds`."""
-    venue, (opening, flow) = system.venue, generate(RESTING, sessions)
+@contextmanager
+def filled_books(system: System, resting: int, sessions: int) -> Iterator[tuple[Trials, CyclicFlow]]:
+    """List the instruments, and rest that many orders. Yield their sessions' trials, and the flow that changes them."""
+    venue, (opening, flow) = system.venue, generate(resting, sessions)
     venue.administer(*(terms(1 + index) for index in range(INSTRUMENTS)))
     wait_prepared(venue.cluster.leader().journal if venue.cluster else venue.journal)
     with Link(venue_config(**system.connection, timeout_s=20.0)) as link:
         trials = Trials(system, link.sessions(sessions))
-        while opening.sent < RESTING:
-            trials.run(opening, RATE_FIRST, (RESTING - opening.sent) / RATE_FIRST)
+        while opening.sent < resting:
+            trials.run(opening, RATE_FIRST, (resting - opening.sent) / RATE_FIRST)
         trials.events[EventKind.ACCEPTED] = 0
+        yield trials, flow
+
+
+def measure_system(name: str, system: System, rate: int, seconds: float, sessions: int) -> dict[str, Any]:
+    """Fill the books, time the orders at `rate`, and search for the rate that is sustained for `seconds`."""
+    with filled_books(system, RESTING, sessions) as (trials, flow):
         timed = last = trials.run(flow, rate, min(seconds, TIMED_S), is_timed=True)
 
         def behind_at(offered: int, duration_s: float) -> str | None:
