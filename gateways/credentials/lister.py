@@ -4,7 +4,6 @@ Commands can then name an owner as `key:bob` or `fix:DESK`, and the engine locks
 another secret. A gateway must not serve a changed client until it is listed.
 """
 
-import asyncio
 import threading
 from collections.abc import Callable, Collection, Mapping
 from concurrent.futures import Future
@@ -87,12 +86,6 @@ class ClientLister:
         wanted = self._wanted.get(name)
         is_unsure = bool(self._may_be_restored and wanted and wanted.tenant) or name in self._unchecked
         return wanted != self._listed.get(name) or is_unsure or name in self._barred
-
-    async def wait_for(self, name: str) -> None:
-        """Wait for the release of the changed clients, and for the later one if this client must first be checked."""
-        await asyncio.shield(asyncio.wrap_future(self.listed))
-        if self.is_pending(name):
-            await asyncio.shield(asyncio.wrap_future(self.listed))
 
     def close(self) -> None:
         """End the thread."""

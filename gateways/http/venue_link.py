@@ -137,7 +137,9 @@ class VenueLink:
             async with asyncio.timeout(timeout_s):
                 if self._reloading is not None:
                     await asyncio.wait([self._reloading])
-                await self.lister.wait_for(name)
+                await asyncio.shield(asyncio.wrap_future(self.lister.listed))
+                if self.lister.is_pending(name):  # it must first be checked, so a later release has it
+                    await asyncio.shield(asyncio.wrap_future(self.lister.listed))
 
     def reload(self, keys: tuple[ApiKey, ...], venue: ClientConfig) -> None:
         """Adopt new API keys, and the key and CA of `venue`. Changed keys that have no user are logged off, and their

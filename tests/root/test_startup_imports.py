@@ -9,7 +9,7 @@ import pytest
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.waiting import TIMEOUT_S
 
-pytestmark = pytest.mark.system
+pytestmark = pytest.mark.smoke
 
 HEAVY = {"asyncio", "numpy", "pygments", "rich", "seriatim.client", "seriatim.engine", "structlog"}
 
