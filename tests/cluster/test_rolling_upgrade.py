@@ -52,8 +52,12 @@ with Client(venue_config(**json.loads(sys.argv[1]), timeout_s=60.0)) as client:
 COUNT_EVENTS = """
 import sys
 from seriatim import EventLog
-with EventLog(sys.argv[1]) as log:
-    print(sum(map(len, log.range(1, log.next_seq))))
+from seriatim.journal.errors import EventLogMismatch
+try:
+    with EventLog(sys.argv[1]) as log:
+        print(sum(map(len, log.range(1, int(sys.argv[2])))))
+except EventLogMismatch:
+    print("refused")
 """
 
 
@@ -119,6 +123,12 @@ class MixedCluster:
         if not self.counter(member_id, "is leader"):
             self.command(python, "transfer", "--to", member_id, "--timeout", TIMEOUT_S)
 
+    def read_with_old_release(self) -> None:
+        """Until the new logic version, the event logs keep their format."""
+        for member in self.cluster.members:
+            rows = logged(member.event_log)
+            assert int(run(OLD, "-c", COUNT_EVENTS, member.event_log, rows["seq"][-1])) == len(rows)
+
     def finish_upgrade(self) -> None:
         """Switch to this release's logic version, if it has a new one."""
         leader = LeaderClient(self.cluster.config, TIMEOUT_S)
@@ -153,6 +163,7 @@ def upgrade_in_steps(mixed: MixedCluster, traders: Traders) -> None:
         "an old leader of new followers": lambda: mixed.lead(1, NEW),
         "it hands over, and is upgraded": lambda: mixed.restart(1, NEW),
         "it leads with its outdated users": lambda: mixed.lead(1, NEW),
+        "an old program reads the new recorders' logs": mixed.read_with_old_release,
         "the new logic version": mixed.finish_upgrade,
         "each member leads with the right users": mixed.check_users,
     }
@@ -202,8 +213,8 @@ def test_a_rolling_upgrade_under_both_releases_clients_loses_nothing(tmp_path: P
     fills = tally_traders(records, executions)
     assert (fills["missing"], fills["surplus"]) == (0, 0)
     for member in cluster.members:
-        assert np.array_equal((rows := logged(member.event_log))[: len(events)], events)
-        assert int(run(OLD, "-c", COUNT_EVENTS, member.event_log)) == len(rows)
+        assert np.array_equal(logged(member.event_log)[: len(events)], events)
+        assert run(OLD, "-c", COUNT_EVENTS, member.event_log, 1) == "refused\n"
         for log in member.event_log, member.public_log:
             assert not examine(log)[-1].problem
             assert not list(log.glob("set-aside-*"))
