@@ -2,8 +2,11 @@
 
 import json
 import os
+import subprocess
+import sys
 from collections.abc import Iterator
 from contextlib import chdir
+from pathlib import Path
 
 import pytest
 
@@ -16,6 +19,7 @@ from seriatim.tools.drill.damage.originals import LAYOUTS
 from seriatim.tools.drill.damage.torn_end import recent_records
 from seriatim.tools.output.labels import LABELS
 from tests.command_line import run_main
+from tests.waiting import TIMEOUT_S
 
 SINGLE_NODES = [name for name, layout in LAYOUTS.items() if not layout.is_member]
 
@@ -26,6 +30,17 @@ def test_no_damage_is_missed_and_no_intact_block_is_left_out():
     verdict = json.loads(completed.stdout)
     assert (verdict["problems"], verdict["passed"], completed.returncode) == ([], True, 0)
     assert min(verdict["found_by_verify"], verdict["lost_blocks"], verdict["salvaged_blocks"]) > 10
+
+
+def test_the_drill_runs_only_the_commands_whose_extras_are_installed(tmp_path: Path):
+    program = """if True:
+        import sys
+        sys.modules["pyarrow"] = None
+        from seriatim.tools.drill.damage.checker import READERS, SLOW_READERS, check_files, model_of
+        layout = sys.argv[1]
+        assert not check_files(layout, dict(model_of(layout).original.files), READERS + SLOW_READERS).failures
+    """
+    subprocess.run([sys.executable, "-c", program, SINGLE_NODES[0]], cwd=tmp_path, timeout=TIMEOUT_S, check=True)
 
 
 def test_every_field_of_the_result_has_a_label():

@@ -22,7 +22,6 @@ READERS = (
     f"journal dump {JOURNAL} --json --since 10:00:50 --until 10:01:30",
     f"journal state {JOURNAL} --json",
     f"journal state {JOURNAL} --json --at 10:01:30",
-    f"journal order {JOURNAL} 30 --json",
     f"journal diff {JOURNAL} {ORIGINAL} --json",
     f"journal snapshot {JOURNAL} {SCRATCH}/snapshot --json",
     f"journal backup {JOURNAL} {SCRATCH}/copy --json",
@@ -34,9 +33,13 @@ READERS = (
     f"admin show {JOURNAL} --json",
 )
 """If one of these succeeds on a damaged journal, it must print what it prints for the original."""
+if find_spec("pyarrow"):
+    READERS += (f"journal order {JOURNAL} 30 --json",)
 if find_spec("duckdb") and find_spec("pyarrow"):
     READERS += (f"journal sql {JOURNAL} 'SELECT count(*), sum(quantity) FROM trades' --json",)
-SLOW_READERS = (f"journal plot {JOURNAL} {SCRATCH}/day.png --json",) if find_spec("matplotlib") else ()
+SLOW_READERS: tuple[str, ...] = ()
+if find_spec("matplotlib") and find_spec("pyarrow"):
+    SLOW_READERS += (f"journal plot {JOURNAL} {SCRATCH}/day.png --json",)
 TOLERANT = (f"journal info {JOURNAL}", f"journal dump {JOURNAL} --salvage --json")
 """Commands that report damage and still succeed."""
 _VARIABLE = re.compile(r'"(seconds|messages_per_second|snapshots_copied|sealed_at)": [^,}]+')
