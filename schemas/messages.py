@@ -77,6 +77,7 @@ __all__ = [
     "EventsMissed",
     "EventsRequest",
     "ExecInst",
+    "FeedLag",
     "Filled",
     "FixSessionsRequest",
     "FollowContent",
@@ -2243,6 +2244,19 @@ class MarketRequestEnded(Message, schema=SCHEMA, template_id=83, block_length=17
         self._build(correlation_id, number, reason)
 
 
+class FeedLag(Message, schema=SCHEMA, template_id=84, block_length=16):
+    """Follows the header of a live heartbeat, in the same Aeron message."""
+
+    __slots__ = ()
+
+    # the messages before the heartbeat reflect all commands that were committed this long ago
+    lag = Field(INT64, at=0, id=10700)
+    uptime = Field(INT64, at=8, id=10701)  # the publisher's monotonic clock; only differences have a meaning
+
+    def __init__(self, *, lag: int, uptime: int) -> None:
+        self._build(lag, uptime)
+
+
 class InstrumentListed(Message, schema=SCHEMA, template_id=90, block_length=59):
     """A new instrument with an empty book."""
 
@@ -3663,6 +3677,7 @@ TEMPLATES: Mapping[int, type[Message]] = {
     SnapshotPacket.TEMPLATE_ID: SnapshotPacket,
     MarketRequest.TEMPLATE_ID: MarketRequest,
     MarketRequestEnded.TEMPLATE_ID: MarketRequestEnded,
+    FeedLag.TEMPLATE_ID: FeedLag,
     InstrumentListed.TEMPLATE_ID: InstrumentListed,
     OrderAdded.TEMPLATE_ID: OrderAdded,
     OrderExecuted.TEMPLATE_ID: OrderExecuted,

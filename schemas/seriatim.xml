@@ -862,6 +862,10 @@
         <field name="number" id="10092" type="MarketNumber" description="the first that was not sent"/>
         <field name="reason" id="10100" type="MarketRequestEnd"/>
     </sbe:message>
+    <sbe:message name="FeedLag" id="84" sinceVersion="8" description="Follows the header of a live heartbeat, in the same Aeron message.">
+        <field name="lag" id="10700" type="DurationNs" description="the messages before the heartbeat reflect all commands that were committed this long ago"/>
+        <field name="uptime" id="10701" type="DurationNs" description="the publisher's monotonic clock; only differences have a meaning"/>
+    </sbe:message>
     <sbe:message name="InstrumentListed" id="90" description="A new instrument with an empty book.">
         <field name="seq" id="10005" type="SequenceNumber"/>
         <field name="time" id="60" type="TimeNs"/>

@@ -36,6 +36,7 @@ MARKET_SAMPLES: list[Message] = [
         response_channel="aeron:udp?endpoint=localhost:20121|alias=Zürich",
     ),
     bus.MarketRequestEnded(correlation_id=99, number=1_000_513, reason=bus.MarketRequestEnd.DONE),
+    bus.FeedLag(lag=1_500_000, uptime=86_400_000_000_007),
     bus.InstrumentListed(
         **_PREFIX,
         symbol="AAPL",

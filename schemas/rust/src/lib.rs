@@ -52,6 +52,7 @@ pub mod event_record_codec;
 pub mod events_missed_codec;
 pub mod events_request_codec;
 pub mod exec_inst;
+pub mod feed_lag_codec;
 pub mod filled_codec;
 pub mod fix_sessions_request_codec;
 pub mod follow_content;

@@ -77,6 +77,7 @@ pub fn market() -> Vec<Vector> {
         vector!(market_request_ended_codec::MarketRequestEnded, MarketRequestEndedEncoder, MarketRequestEndedDecoder, {
             correlation_id: 99, number: 1_000_513, reason: MarketRequestEnd::Done,
         }),
+        vector!(feed_lag_codec::FeedLag, FeedLagEncoder, FeedLagDecoder, { lag: 1_500_000, uptime: 86_400_000_000_007_i64, }),
         Vector { name: "InstrumentListed", encode: encode_listed, check: check_listed },
         feed_vector!(order_added_codec::OrderAdded, OrderAddedEncoder, OrderAddedDecoder, {
             order_id: 3, price: 5_859_400, shown_qty: 60, side: Side::Sell,
