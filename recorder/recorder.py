@@ -164,6 +164,8 @@ class Recorder(LogBuilder[Endpoints]):
         self._opener = EndpointOpener(config, cluster_id, context, self._certificate)
 
     def _open_service(self, aeron: Aeron, stack: ExitStack) -> Endpoints:
+        if self.config.back_pressure:
+            self._request_back_pressure(aeron, stack)
         return self._opener(aeron, stack)
 
     def _serve(self) -> bool:

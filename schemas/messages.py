@@ -190,6 +190,7 @@ __all__ = [
     "StateReport",
     "StatementRequest",
     "Statistics",
+    "Throttle",
     "Tick",
     "TimeInForce",
     "ToAccountName",
@@ -2888,7 +2889,7 @@ class RaftMessage(Message, schema=SCHEMA, template_id=120, block_length=90):
         )
 
 
-class MemberStatus(Message, schema=SCHEMA, template_id=121, block_length=247):
+class MemberStatus(Message, schema=SCHEMA, template_id=121, block_length=251):
     """A member's periodic report of its progress and its state hash."""
 
     __slots__ = ()
@@ -2928,6 +2929,8 @@ class MemberStatus(Message, schema=SCHEMA, template_id=121, block_length=247):
     stranded_hosts = Field(UINT16, at=244, id=10417, since=7)
     # true while it does not do its job, or has recently failed as the leader
     impaired = Field(Enumeration(Boolean, UINT8), at=246, id=10418, since=7)
+    # commands per second that its recorder and publisher can take; 0 unless they are behind
+    intake_limit = Field(UINT32, at=247, id=10711, since=8)
 
     def __init__(
         self,
@@ -2962,6 +2965,7 @@ class MemberStatus(Message, schema=SCHEMA, template_id=121, block_length=247):
         forked: bytes = bytes(16),
         stranded_hosts: int = 0,
         impaired: Boolean = Boolean.FALSE,
+        intake_limit: int = 0,
     ) -> None:
         self._build(
             cluster,
@@ -2994,6 +2998,7 @@ class MemberStatus(Message, schema=SCHEMA, template_id=121, block_length=247):
             forked,
             stranded_hosts,
             impaired,
+            intake_limit,
         )
 
 
@@ -3165,6 +3170,19 @@ class MemberAddresses(Message, schema=SCHEMA, template_id=153, block_length=32):
         market_requests: str,
     ) -> None:
         self._build(cluster, sender, member, ingress, recorder, market_channel, market_requests)
+
+
+class Throttle(Message, schema=SCHEMA, template_id=154, block_length=12):
+    """Back pressure for one session, until the next Throttle or logon."""
+
+    __slots__ = ()
+
+    # the last number for a new order, a replace or a message; all ones for no limit
+    limit = Field(UINT64, at=0, id=10710)
+    session = Field(UINT32, at=8, id=10002)  # Never reused; 0 is the sequencer itself.
+
+    def __init__(self, *, limit: int, session: int) -> None:
+        self._build(limit, session)
 
 
 class DefineAsset(Message, schema=SCHEMA, template_id=160, block_length=17):
@@ -3714,6 +3732,7 @@ TEMPLATES: Mapping[int, type[Message]] = {
     StateQuery.TEMPLATE_ID: StateQuery,
     StateReport.TEMPLATE_ID: StateReport,
     MemberAddresses.TEMPLATE_ID: MemberAddresses,
+    Throttle.TEMPLATE_ID: Throttle,
     DefineAsset.TEMPLATE_ID: DefineAsset,
     DefineFundedInstrument.TEMPLATE_ID: DefineFundedInstrument,
     SetFees.TEMPLATE_ID: SetFees,

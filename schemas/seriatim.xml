@@ -196,6 +196,10 @@
         <field name="session" id="10002" type="SessionId"/>
         <field name="reason" id="10025" type="RefusalReason"/>
     </sbe:message>
+    <sbe:message name="Throttle" id="154" sinceVersion="8" description="Back pressure for one session, until the next Throttle or logon.">
+        <field name="limit" id="10710" type="CommandNumber" description="the last number for a new order, a replace or a message; all ones for no limit"/>
+        <field name="session" id="10002" type="SessionId"/>
+    </sbe:message>
     <sbe:message name="Outcome" id="25" description="Outcome of a command that was resent or queried.">
         <field name="clOrdId" id="11" type="ClOrdId"/>
         <field name="orderId" id="37" type="OrderId" description="0 if the command referred to no order"/>
@@ -1059,5 +1063,6 @@
         <field name="forked" id="10416" type="MemberSet" sinceVersion="7" description="the members whose committed blocks differ from its own"/>
         <field name="strandedHosts" id="10417" type="uint16" sinceVersion="7" description="number of hosts whose clients reach it, but not the leader"/>
         <field name="impaired" id="10418" type="Boolean" sinceVersion="7" description="true while it does not do its job, or has recently failed as the leader"/>
+        <field name="intakeLimit" id="10711" type="uint32" sinceVersion="8" description="commands per second that its recorder and publisher can take; 0 unless they are behind"/>
     </sbe:message>
 </sbe:messageSchema>

@@ -73,6 +73,11 @@ from seriatim.venue.runtime.signals import stop_signals
     help="Also publish the market data, from the same replica. OPTIONS are those of `seriatim marketdata`, as one "
     "quoted string, which may be empty.",
 )
+@option(
+    "--back-pressure",
+    is_flag=True,
+    help="Have the node slow its heaviest senders while this recorder works but falls behind.",
+)
 @option("--once", is_flag=True, help="Exit after catching up with the journal.")
 @service("recorder state")
 def command(

@@ -35,7 +35,7 @@ from seriatim.venue.file import VENUE_FILE, VenueFile, read_venue_file
 from seriatim.venue.host.plan import check_venue_file, plan_host
 from seriatim.venue.host.running import RunningHost
 from seriatim.venue.local_cluster import LeaderActivity, open_cluster
-from seriatim.venue.plan import Addresses, add_options, plan_components
+from seriatim.venue.plan import Addresses, add_back_pressure, add_options, plan_components
 from seriatim.venue.running import RunningVenue
 from seriatim.venue.runtime.readiness import notify_ready, notify_serving, notifying
 from seriatim.venue.runtime.reload import Reloader
@@ -62,6 +62,12 @@ USERS_FILE = "users.toml"
 @option("--fix", metavar="HOST:PORT", help=f"FIX order entry address. [default: {FIX}]")
 @option("--fix-market-data", metavar="HOST:PORT", help=f"FIX market data address. [default: {MARKET_DATA}]")
 @option("--metrics", metavar="HOST:PORT", help=f"Serve metrics and readiness here. [default: on a host, {METRICS}]")
+@option(
+    "--back-pressure/--no-back-pressure",
+    default=None,
+    help="Slow the heaviest senders while the recorder and market data fall behind. [default: on, unless the venue was "
+    "created before 0.5]",
+)
 @retention_options("each journal, event log and public log")
 @driver_option("Directory for the venue's media driver")
 @option("--json", "as_json", is_flag=True, help="Print the API key and addresses as JSON once the venue is up.")
@@ -125,10 +131,10 @@ def compose(
     host: Host | None = None,
     **options: Any,
 ) -> RunningVenue:
-    """Create a venue's files and plan its processes. `options` are `nodes`, `metrics` and the fields of
-    `RetentionPolicy`. Raises ConfigError.
+    """Create a venue's files and plan its processes. `options` are `nodes`, `metrics`, `back_pressure` and the
+    fields of `RetentionPolicy`. Raises ConfigError.
     """
-    options = dict.fromkeys(("nodes", "metrics", "keep_bytes", "keep_ns", "archive")) | options
+    options = dict.fromkeys(("nodes", "metrics", "back_pressure", "keep_bytes", "keep_ns", "archive")) | options
     venue = read_venue_file(directory, command_named)
     nodes, retention = top_level_settings(directory, venue, options)
     supervised = SupervisedVenue(directory, aeron_dir)
@@ -143,6 +149,7 @@ def compose(
         components = plan_host(supervised, host, http, fix, retention=retention, files=files)
         components.append(metrics_component(supervised, options["metrics"] or METRICS))
         add_options(components, venue, files, is_cluster=False)
+        add_back_pressure(components, supervised.journal, options["back_pressure"])
         return RunningHost(supervised, venue, files, components, users_file, command_named, host=host)
     directory.mkdir(parents=True, exist_ok=True)
     cluster = open_cluster(directory, nodes, retention)
@@ -157,6 +164,9 @@ def compose(
             raise ConfigError("each member has its own media driver; omit metrics, and run `seriatim metrics` for each")
         components.append(metrics_component(supervised, options["metrics"]))
     add_options(components, venue, files, is_cluster=cluster is not None)
+    add_back_pressure(
+        components, cluster.members[0].journal if cluster else supervised.journal, options["back_pressure"]
+    )
     return RunningVenue(supervised, venue, files, components, users_file, command_named)
 
 

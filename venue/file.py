@@ -15,7 +15,7 @@ from seriatim.venue.options import arguments_of
 from seriatim.venue.service_tables import ServiceEntry, read_service
 
 VENUE_FILE = "venue.toml"
-TOP_LEVEL = "nodes", "keep", "keep-days", "archive", "metrics"
+TOP_LEVEL = "nodes", "keep", "keep-days", "archive", "metrics", "back-pressure"
 PROCESSES = "node", "recorder", "marketdata"
 EMBEDDED = "user", "http", "fix", "grpc"
 """Tables that hold the content of another settings file."""

@@ -11,6 +11,8 @@ from seriatim.gateways.fix.settings import MARKET_DATA, FixConfig
 from seriatim.gateways.fix.settings import read_config as read_fix_config
 from seriatim.gateways.http.settings import MARKET_LISTEN
 from seriatim.gateways.http.settings import read_config as read_http_config
+from seriatim.journal import JournalError
+from seriatim.journal.storage.meta import Meta
 from seriatim.venue.components import Component, warn
 from seriatim.venue.file import VENUE_FILE, VenueFile
 from seriatim.venue.gateway_settings import SettingsFile
@@ -25,6 +27,8 @@ Addresses = tuple[str | None, str | None]
 """The options for a gateway's order port and its market data port; None if not given."""
 PER_MEMBER = "ingress", "serve", "channel", "requests", "core"
 """Options that cannot be the same for all members on one machine."""
+BACK_PRESSURE_SCHEMA_VERSION = 8
+"""A journal that began under an older schema version has back pressure only on request."""
 
 
 def http_options(path: Path, addresses: Addresses, aeron_dir: str) -> list[str]:
@@ -149,3 +153,20 @@ def add_options(components: list[Component], venue: VenueFile, files: SettingsFi
         process.command += [option for option in options if option != f"--ingress={IPC}"]  # a node has it already
         if "users" in files.paths and process.subcommand in ("node", "recorder"):
             process.command += ["--users", str(files.paths["users"])]
+
+
+def add_back_pressure(components: list[Component], journal: Path, setting: bool | None) -> None:
+    """Have the recorders ask for back pressure if `setting` is true, or if it is None and the venue is new."""
+    if _is_new_venue(journal) if setting is None else setting:
+        for process in (component.supervised for component in components):
+            if process.subcommand == "recorder":
+                process.command.append("--back-pressure")
+
+
+def _is_new_venue(journal: Path) -> bool:
+    """A journal lists its schema versions, and so do its backups and the copies of other members."""
+    try:
+        with Meta(journal) as meta:
+            return min(meta.schemas(), default=BACK_PRESSURE_SCHEMA_VERSION) >= BACK_PRESSURE_SCHEMA_VERSION
+    except (JournalError, OSError):
+        return True  # it does not exist yet, or its node reports the error

@@ -13,6 +13,7 @@ use messages::{administered_codec, origin_codec, outcome_codec, publish_codec, r
 use sequencer::log::frame::MESSAGE_HEADER_BYTES;
 use sequencer::log::origin::CommandKey;
 use sequencer::log::publish::{InvalidMessage, Publish, check_topic};
+use sequencer::throttle::message::Priority;
 use sha2::{Digest, Sha256};
 use std::fmt;
 
@@ -233,7 +234,9 @@ impl Batch {
 
     fn next_response<T: Transport>(&self, link: &Link<T>) -> Goal {
         let pending = link.session(self.slot).pending();
-        pending.map_or(Goal::LoggedOn(self.slot), |commands| Goal::Acknowledged(self.slot, commands.first))
+        pending.map_or(Goal::Capacity(self.slot, Priority::Normal), |commands| {
+            Goal::Acknowledged(self.slot, commands.first)
+        })
     }
 
     fn receive<T: Transport>(&self, link: &mut Link<T>, now_ns: i64) {

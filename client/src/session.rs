@@ -10,6 +10,7 @@ use crate::error::{Commands, Error, NOT_SENT, Subject};
 use crate::event_queue::EventQueue;
 use crate::transport::Connection;
 use messages::missed_reason::MissedReason;
+use sequencer::client::credit::Credit;
 use sequencer::client::egress_frames::Opened;
 use sequencer::client::inbox::Inbox;
 use sequencer::client::missed::{LastEvent, Missed};
@@ -216,6 +217,36 @@ impl<C: Connection> Session<C> {
         let has_frames = self.may_decode() && (!self.inbox.is_empty() || self.inbox.has_overflowed);
         let has_logon = self.has_new_logon && self.is_logged_on();
         has_frames || has_error || has_logon || self.error.is_some() || self.queue.available(1) > 0
+    }
+
+    /// Returns true if the node's throttle has held a command back, and no credit has arrived since. Its arrival makes
+    /// the session ready, and ends a wait for events.
+    #[inline]
+    pub fn awaits_credit(&self) -> bool {
+        self.credit().is_some_and(|credit| credit.is_awaited() && !credit.is_renewed())
+    }
+
+    /// Returns the error for a command that cannot wait any longer for send capacity.
+    pub fn capacity_error(&self) -> Error {
+        match self.logon() {
+            Ok(_) if self.awaits_credit() => Error::NoResponse(format!(
+                "the venue throttles this session, which sends more than its share or its rate limit; send less, or \
+                 wait longer. {NOT_SENT}"
+            )),
+            Ok(logon) => Error::WindowFull(logon.window),
+            Err(error) => error,
+        }
+    }
+
+    #[inline]
+    pub(crate) fn credit(&self) -> Option<&Credit> {
+        self.protocol.as_ref().map(|protocol| &protocol.credit)
+    }
+
+    /// Returns true, once, if awaited credit has arrived.
+    #[inline]
+    pub(crate) fn take_renewal(&mut self) -> bool {
+        self.protocol.as_mut().is_some_and(|protocol| protocol.credit.take_renewal())
     }
 
     /// Returns the commands that the node is not known to have received, unless errors have reported them all.

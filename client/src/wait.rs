@@ -6,6 +6,7 @@ use crate::error::{Commands, Error, Seconds, Subject};
 use crate::event_queue::Reservation;
 use crate::link::{IDLE_INTERVAL_NS, Link, Slot};
 use crate::transport::Transport;
+use sequencer::throttle::message::Priority;
 
 /// The condition that ends a wait.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,11 +19,11 @@ pub enum Goal {
     Ready,
     /// The session is logged on.
     LoggedOn(Slot),
-    /// The session may send a command.
-    Capacity(Slot),
-    /// The session has events. A timeout is not an error.
+    /// The session may send a command of this priority.
+    Capacity(Slot, Priority),
+    /// The session has events, or the credit that it has lacked for a command. A timeout is not an error.
     Events(Slot),
-    /// Like `Events`, but the timeout does not run while the session is not logged on.
+    /// The session has events. The timeout does not run while the session is not logged on.
     NextEvents(Slot),
     /// All commands up to the reserved one have their responses.
     Response(Slot, Reservation),
@@ -36,6 +37,12 @@ pub enum Goal {
 }
 
 impl Goal {
+    /// Returns the goal at which a session may send this encoded command.
+    #[inline]
+    pub fn capacity_for(slot: Slot, body: &[u8]) -> Self {
+        Self::Capacity(slot, Priority::of_body(body))
+    }
+
     /// Returns true if the goal must be checked again after it was met, because another call may take its events first.
     #[inline]
     pub fn needs_recheck(self) -> bool {
@@ -46,7 +53,7 @@ impl Goal {
     fn subject(self) -> Subject {
         match self {
             Self::Response(_, reservation) | Self::Outcome(_, reservation) => Subject::Command(reservation.number()),
-            Self::LoggedOn(_) | Self::Capacity(_) => Subject::Unsent,
+            Self::LoggedOn(_) | Self::Capacity(..) => Subject::Unsent,
             _ => Subject::Session,
         }
     }
@@ -60,13 +67,15 @@ pub struct Wait {
     timeout_ns: i64,
     /// Start of the timeout. A wait for responses or capacity restarts it at each event of the session.
     since_ns: i64,
+    /// True once credit has ended a wait for events.
+    has_credit: bool,
 }
 
 impl Wait {
     /// Starts to wait at `now_ns`.
     #[inline]
     pub fn new(goal: Goal, timeout_ns: i64, now_ns: i64) -> Self {
-        Self { goal, timeout_ns, since_ns: now_ns }
+        Self { goal, timeout_ns, since_ns: now_ns, has_credit: false }
     }
 
     /// Returns the time until the timeout, or 0 if that has passed. A reconnect may extend it.
@@ -79,7 +88,7 @@ impl Wait {
     #[inline]
     pub fn recheck_ns(&self, now_ns: i64) -> i64 {
         match (self.goal, self.remaining_ns(now_ns)) {
-            (Goal::Capacity(_), _) => MS_NS, // another caller's poll frees the window
+            (Goal::Capacity(..), _) => MS_NS, // another caller's poll frees the window
             (_, 0) => IDLE_INTERVAL_NS,
             (_, remaining_ns) => remaining_ns,
         }
@@ -115,13 +124,17 @@ impl Wait {
             Goal::Response(slot, reservation) => self.check_responses(link, slot, reservation.number(), now_ns),
             Goal::Acknowledged(slot, number) => self.check_responses(link, slot, number, now_ns),
             Goal::Outcome(slot, reservation) => self.check_outcome(link, slot, reservation, now_ns),
-            Goal::Events(slot) => Ok(link.has_events(slot, EVENTS_PER_POLL, now_ns)? || is_expired),
+            Goal::Events(slot) => {
+                let has_events = link.has_events(slot, EVENTS_PER_POLL, now_ns)?;
+                self.has_credit |= link.session_mut(slot).take_renewal();
+                Ok(has_events || self.has_credit || is_expired)
+            }
             Goal::NextEvents(slot) => {
                 Ok(link.has_events(slot, EVENTS_PER_POLL, now_ns)? || self.has_timed_out(link, slot, now_ns))
             }
             Goal::Ready => Ok(link.poll_ready(now_ns)? || is_expired),
             Goal::Connected | Goal::Reconnected => self.check_connected(link, now_ns),
-            Goal::LoggedOn(slot) | Goal::Capacity(slot) => self.check_writable(link, slot, now_ns),
+            Goal::LoggedOn(slot) | Goal::Capacity(slot, _) => self.check_writable(link, slot, now_ns),
             Goal::Delivered(slot) => self.check_delivered(link, slot, now_ns),
         }
     }
@@ -131,7 +144,7 @@ impl Wait {
     #[inline]
     fn concurrent_failure<T: Transport>(&self, link: &mut Link<T>) -> Option<Error> {
         let (Goal::LoggedOn(slot)
-        | Goal::Capacity(slot)
+        | Goal::Capacity(slot, _)
         | Goal::Events(slot)
         | Goal::NextEvents(slot)
         | Goal::Response(slot, _)
@@ -227,7 +240,7 @@ impl Wait {
     }
 
     fn check_writable<T: Transport>(&mut self, link: &mut Link<T>, slot: Slot, now_ns: i64) -> Result<bool, Error> {
-        if !link.session(slot).is_logged_on() {
+        if !link.session(slot).is_logged_on() || link.session(slot).awaits_credit() {
             link.read_all(now_ns);
         }
         link.flush();
@@ -235,12 +248,11 @@ impl Wait {
             return Ok(false);
         }
         self.since_ns = self.since_ns.max(link.session(slot).last_event_ns);
-        match self.goal {
-            Goal::Capacity(_) if link.send_capacity(slot) == 0 && self.has_timed_out(link, slot, now_ns) => {
-                Err(Error::WindowFull(link.session(slot).logon()?.window))
-            }
-            Goal::Capacity(_) => Ok(link.send_capacity(slot) > 0),
-            _ => Ok(true),
+        let Goal::Capacity(_, priority) = self.goal else { return Ok(true) };
+        link.await_credit(slot, priority);
+        match link.capacity_for(slot, priority) {
+            0 if self.has_timed_out(link, slot, now_ns) => Err(link.session(slot).capacity_error()),
+            capacity => Ok(capacity > 0),
         }
     }
 

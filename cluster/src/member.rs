@@ -23,6 +23,7 @@ use sequencer::node::redirector::Redirector;
 use sequencer::node::responses::ResponseStreams;
 use sequencer::node::{Node, NodeObserver};
 use sequencer::replica::{LogPosition, Replica};
+use sequencer::throttle::reader_pace::IntakeLimit;
 use settings::Enforcement;
 
 /// Bytes of frames after which a follower's duty cycle stops applying blocks, so that it keeps responding.
@@ -64,6 +65,8 @@ pub struct Member<A> {
     next_report_ns: i64,
     /// Version of the membership in the last report. A newer one is reported at once.
     reported_membership: MembershipVersion,
+    /// The limit that this member's own readers need.
+    intake_limit: IntakeLimit,
     /// The logic version for the next epoch of this term; 0 to keep the log's.
     upgrade_to: u32,
     /// Steady time before which no further leadership transfer starts.
@@ -96,6 +99,7 @@ impl<A: ResponseStreams> Member<A> {
             codec: BlockCodec::default(),
             next_report_ns: now.steady_ns,
             reported_membership: MembershipVersion::default(),
+            intake_limit: None,
             upgrade_to: 0,
             next_transfer_ns: now.steady_ns,
             stop_ns: None,

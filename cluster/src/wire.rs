@@ -13,6 +13,8 @@ use raft::eraftpb::{Entry, Message, MessageType};
 use sequencer::limits::{BLOCK_BODY_BYTES_MAX, BLOCK_HEADER_BYTES};
 use sequencer::log::end::index_and_term;
 use sequencer::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader};
+use sequencer::throttle::reader_pace::IntakeLimit;
+use std::num::NonZeroU32;
 
 /// Length of a Raft message without its block.
 pub const RAFT_BYTES: usize = MESSAGE_HEADER_BYTES + raft_message_codec::SBE_BLOCK_LENGTH as usize;
@@ -87,6 +89,8 @@ pub struct Status {
     pub stranded_hosts: u16,
     /// True if it has a [`crate::problem::Problem`] of its own.
     pub is_impaired: bool,
+    /// The limit that its readers need; `None` also before schema version 8.
+    pub intake_limit: IntakeLimit,
 }
 
 /// A decoded message.
@@ -156,6 +160,7 @@ pub fn encode_status(cluster: &ClusterId, status: &Status) -> [u8; STATUS_BYTES]
         fields.commit_term(status.commit_term).commit_hash(status.commit_hash).forked(&status.forked.to_bytes());
         fields.lost_term(status.lost.term).lost_index(status.lost.index).lost_durable_index(status.lost.durable_index);
         fields.stranded_hosts(status.stranded_hosts).impaired(boolean(status.is_impaired));
+        fields.intake_limit(status.intake_limit.map_or(0, NonZeroU32::get));
         fields.role(status.role).healthy(boolean(status.is_healthy))
     });
     bytes
@@ -244,6 +249,7 @@ fn decode_status<'a>(root: &[u8]) -> Option<(ClusterId, Received<'a>)> {
         forked: MemberSet::from_bytes(fields.forked()),
         stranded_hosts: fields.stranded_hosts(),
         is_impaired: fields.impaired() == Boolean::True,
+        intake_limit: NonZeroU32::new(fields.intake_limit()),
     };
     status.membership.is_valid().then(|| (fields.cluster(), Received::Status(status)))
 }

@@ -17,6 +17,7 @@ import numpy as np
 from seriatim._aliases import with_member_aliases
 from seriatim._common.log import Log
 from seriatim._core.follower import Capture, SealedRecord
+from seriatim._core.node import READER_SEQ_TYPE_ID
 from seriatim.aeron import Aeron
 from seriatim.engine import EVENT
 from seriatim.errors import PositionGone, RecorderFailed
@@ -180,6 +181,15 @@ class LogBuilder(ABC, Generic[S]):
         committer = Committer(self._writer, self._take_records, link.waiter, index=self._follower.index, log=self.log)
         self._committer = self._stack.enter_context(committer)
         self._stack.enter_context(link)
+
+    def _request_back_pressure(self, aeron: Aeron, stack: ExitStack) -> None:
+        """Show the node this service's progress until `stack` closes, so that its intake follows."""
+        counter, agent = (
+            aeron.add_counter(READER_SEQ_TYPE_ID, "reader seq", self._reader.meta.cluster_id),
+            self._follower.agent,
+        )
+        stack.callback(lambda _: agent.set_seq_counter(0), counter)  # keeps the counter alive
+        agent.set_seq_counter(counter.address)
 
     @property
     @abstractmethod

@@ -72,7 +72,7 @@ class NodeResources:
     def __init__(
         self, stack: ExitStack, config: NodeConfig, journal_id: bytes, certificate: ServerCertificate | None = None
     ) -> None:
-        self._config, self._certificate = config, certificate
+        self._config, self._journal_id, self._certificate = config, journal_id, certificate
         self.aeron = aeron = stack.enter_context(Aeron(config.aeron_dir, name="seriatim-node"))
         self._warnings = stack.enter_context(DriverWarnings(aeron.dir, "seriatim.node"))
         self._subscriptions = [open_ingress(aeron, channel) for channel in config.ingress]
@@ -110,6 +110,7 @@ class NodeResources:
         config = self._config
         return {
             "journal": os.fspath(config.journal),
+            "journal_id": self._journal_id,
             "client": _address(self.aeron.pointer),
             "subscriptions": [_address(ingress.pointer) for ingress in self._subscriptions],
             "counters": [counter.address for counter in self._counters],

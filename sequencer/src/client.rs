@@ -1,5 +1,6 @@
 //! Client side of the session protocol, without I/O. Read [`session`] first.
 
+pub mod credit;
 pub mod egress_frames;
 pub mod error;
 pub mod inbox;

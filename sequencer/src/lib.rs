@@ -17,3 +17,4 @@ pub mod replica;
 pub mod sequencer;
 pub mod session;
 pub mod short_frames;
+pub mod throttle;

@@ -12,6 +12,7 @@ pub mod responses;
 mod state_query;
 pub mod steady_time;
 pub mod streams;
+mod throttles;
 
 use crate::egress::Egress;
 use crate::ingress::intake::{Attached, ConnectionId, INHERITED};
@@ -21,6 +22,7 @@ use crate::log::frame::SequencedFrame;
 use crate::replica::{Applied, Replica};
 use crate::sequencer::{self, CheckedCommand, Sequencer, TimeJump};
 use crate::session::drop_copies::DropCopies;
+use crate::throttle::throttler::Throttler;
 use engine::event::Event;
 use held_refusals::HeldRefusals;
 use ingress::{DeniedLogon, Ingress};
@@ -105,6 +107,8 @@ pub struct Node<A> {
     pub sequencer: Sequencer,
     /// Sends events to the clients.
     pub egress: Egress<A>,
+    /// Slows the heaviest senders.
+    pub throttler: Throttler,
     /// Totals since the start.
     pub counts: NodeCounts,
     /// The last denied logon, until the caller takes it.
@@ -133,6 +137,7 @@ impl<A: ResponseStreams> Node<A> {
         Self {
             sequencer,
             egress,
+            throttler: Throttler::default(),
             counts: NodeCounts::default(),
             denied: None,
             heartbeat_interval_ns: HEARTBEAT_INTERVAL_NS,
@@ -171,6 +176,7 @@ impl<A: ResponseStreams> Node<A> {
         let newly_stamped = self.sequencer.positions().stamped - stamped;
         work += self.write(journal);
         work += self.execute(newly_stamped as usize, observer).map_err(NodeError::Frame)?;
+        work += self.poll_throttler(now_ns);
         if now_ns >= self.heartbeat_ns {
             self.heartbeat_ns = now_ns + self.heartbeat_interval_ns;
             self.egress.heartbeat(now_ns, self.sequencer.positions().released);
@@ -208,7 +214,7 @@ impl<A: ResponseStreams> Node<A> {
     /// Returns the time of the next scheduled work, assuming no input from clients or the journal.
     #[cold]
     pub fn due_ns(&self) -> i64 {
-        self.heartbeat_ns.min(self.sequencer.due_ns())
+        self.heartbeat_ns.min(self.sequencer.due_ns()).min(self.throttler.due_ns())
     }
 
     /// Sends as much queued output as possible, and cuts off lost connections.
@@ -240,7 +246,7 @@ impl<A: ResponseStreams> Node<A> {
         let flushes = (newly_stamped + FRAMES_PER_CYCLE_EXTRA).min(FRAMES_PER_CYCLE_MAX).div_ceil(FRAMES_PER_FLUSH);
         let mut executed = 0;
         for _ in 0..flushes {
-            let mut observed = ObservedEgress { egress: &mut self.egress, observer };
+            let mut observed = ObservedEgress { egress: &mut self.egress, throttler: &mut self.throttler, observer };
             let count = self.sequencer.execute(FRAMES_PER_FLUSH, &mut observed)?;
             while let Some(logon) = self.egress.complete_next_move(self.sequencer.replica()) {
                 observer.moved(logon.connection, logon.session);
@@ -285,15 +291,17 @@ impl<A: ResponseStreams> Node<A> {
     }
 }
 
-/// An egress that notifies an observer first.
+/// An egress that notifies the throttler and an observer first.
 struct ObservedEgress<'a, A, W> {
     egress: &'a mut Egress<A>,
+    throttler: &'a mut Throttler,
     observer: &'a mut W,
 }
 
 impl<A: ResponseStreams, W: NodeObserver> sequencer::FrameSink for ObservedEgress<'_, A, W> {
     #[inline(always)]
     fn applied(&mut self, frame: &SequencedFrame, applied: Applied, events: &mut Vec<Event>, copies: &DropCopies) {
+        self.throttler.on_executed(&frame.command, events);
         self.observer.executed(frame, applied, events);
         self.egress.applied(frame, applied, events, copies);
     }

@@ -22,6 +22,7 @@ use crate::sequencer::last_tick::LastTick;
 use crate::sequencer::node_commands::{NODE_BODY_BYTES_MAX, NODE_COMMAND_BYTES_MAX};
 use crate::session::drop_copies::DropCopies;
 use crate::session::tenants::ClientTag;
+use crate::throttle::throttler::SessionLogon;
 use access::Access;
 use engine::event::Event;
 use engine::logic::{GATEWAYS, GENERATIONS, QUOTAS, TENANTS};
@@ -286,6 +287,12 @@ impl Sequencer {
             self.stamp_close(session, epoch, SessionEnd::Disconnected);
         }
         false
+    }
+
+    /// Returns a session's logon once that is executed, so that its client has the response before anything else.
+    pub(crate) fn logon_of(&self, session: u32) -> Option<SessionLogon> {
+        let executed = self.replica.sessions().get(session)?;
+        self.intake.logon_of(session).filter(|logon| logon.epoch == executed.epoch)
     }
 
     /// Returns true if a logon of the previous leader still waits for its client.

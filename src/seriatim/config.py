@@ -367,6 +367,7 @@ class RecorderConfig:
         tls_certificate: PEM file of the certificate for clients that encrypt their UDP (`seriatim keygen --tls`).
         tls_key: PEM file of that certificate's private key.
         require_tls: Refuse UDP clients that do not encrypt.
+        back_pressure: While this recorder works but falls behind, the node on its driver slows the heaviest senders.
     """
 
     journal: Path
@@ -389,6 +390,7 @@ class RecorderConfig:
     tls_certificate: Path | None = None
     tls_key: Path | None = None
     require_tls: bool = False
+    back_pressure: bool = False
 
     def __post_init__(self, key_file: Path | str | None) -> None:
         object.__setattr__(self, "key", resolve_key(self.key, key_file))

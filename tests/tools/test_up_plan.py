@@ -1,6 +1,7 @@
 """The processes that `seriatim up` plans, and its live view of them."""
 
 import shlex
+import shutil
 from io import StringIO
 from pathlib import Path
 
@@ -45,3 +46,23 @@ def test_the_live_view_is_drawn_only_when_it_changes(tmp_path: Path, monkeypatch
             components[0].restarts = restarts
             view.update(components)
         assert screen.getvalue().count("journal-public") == 2
+
+
+@pytest.mark.parametrize(
+    ("golden", "setting", "expected"),
+    [
+        (None, "nodes = 1", True),
+        (None, "nodes = 3", True),
+        (None, "back-pressure = false", False),
+        ("customers", "nodes = 1", True),
+        ("schema7", "nodes = 1", False),
+        ("schema7", "back-pressure = true", True),
+    ],
+)
+def test_back_pressure_is_on_unless_an_older_release_has_created_the_venue(
+    tmp_path: Path, golden: str | None, setting: str, expected: bool
+):
+    if golden:
+        shutil.unpack_archive(Path(__file__).parents[1] / "golden" / f"{golden}.tar.xz", tmp_path / "journal")
+    processes = plan(tmp_path, setting).supervised.processes.values()
+    assert {"--back-pressure" in each.command for each in processes if each.subcommand == "recorder"} == {expected}

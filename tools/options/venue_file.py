@@ -12,6 +12,7 @@ from seriatim.tools.options.shared import nodes_option, option
 @click.command()
 @nodes_option("", default=None)
 @option("--metrics")
+@option("--back-pressure/--no-back-pressure", default=None)
 @retention_options("")
 def _top_level(**_: Any) -> None:
     """Declares the options of `seriatim up` that are also settings."""

@@ -3,12 +3,12 @@
 use crate::conductor::broadcast_tail;
 use crate::parking::FUTEX_WORD_TYPE_ID;
 use crate::sys::*;
-use std::ffi::c_int;
+use std::ffi::{c_char, c_int, c_void};
 use std::sync::atomic::{AtomicI64, Ordering};
 
 /// Aeron's counter types.
-pub const PUBLISHER_LIMIT_TYPE_ID: i32 = 1;
-pub const SUBSCRIBER_POSITION_TYPE_ID: i32 = 4;
+pub(crate) const PUBLISHER_LIMIT_TYPE_ID: i32 = 1;
+pub(crate) const SUBSCRIBER_POSITION_TYPE_ID: i32 = 4;
 /// Type of the counter with which a driver promises to wake the conductors of its clients, and subscribers over UDP.
 const WAKES_CLIENTS_TYPE_ID: i32 = 5310;
 
@@ -18,10 +18,12 @@ const ALLOCATED: i32 = 1;
 /// The start of Aeron's `aeron_counter_value_descriptor_t`.
 #[repr(C)]
 pub struct Counter {
+    /// The counter's value.
     pub value: AtomicI64,
+    /// Unique among all counters that the driver has had.
     pub registration_id: AtomicI64,
-    pub owner_id: AtomicI64,
-    pub reference_id: AtomicI64,
+    owner_id: AtomicI64,
+    pub(crate) reference_id: AtomicI64,
 }
 
 /// A client's view of the counters.
@@ -63,6 +65,31 @@ impl Counters {
         used.filter(move |id| self.has_type(*id, type_id))
     }
 
+    /// Returns the ids of the counters of a type whose key begins with `prefix`.
+    pub fn with_key(&self, type_id: i32, prefix: &[u8]) -> Vec<i32> {
+        type Search<'a> = (i32, &'a [u8], Vec<i32>);
+        unsafe extern "C" fn visit(
+            _: i64,
+            id: i32,
+            type_id: i32,
+            key: *const u8,
+            length: usize,
+            _: *const c_char,
+            _: usize,
+            search: *mut c_void,
+        ) {
+            // SAFETY: `with_key` passes its search, and Aeron a key of this length.
+            let (search, key) = unsafe { (&mut *search.cast::<Search>(), std::slice::from_raw_parts(key, length)) };
+            if type_id == search.0 && key.starts_with(search.1) {
+                search.2.push(id);
+            }
+        }
+        let mut search: Search = (type_id, prefix, Vec::new());
+        // SAFETY: the client is allocated, and `search` outlives the call.
+        unsafe { aeron_counters_reader_foreach_counter(self.reader, visit, (&raw mut search).cast()) };
+        search.2
+    }
+
     /// Returns true if the counter is allocated, and of this type.
     pub fn has_type(&self, id: i32, type_id: i32) -> bool {
         self.read(id, aeron_counters_reader_counter_state) == ALLOCATED
@@ -79,7 +106,7 @@ impl Counters {
         self.of_type(FUTEX_WORD_TYPE_ID).find(|id| self.owner(*id) == client_id)
     }
 
-    pub fn driver_wakes_clients(&self) -> bool {
+    pub(crate) fn driver_wakes_clients(&self) -> bool {
         self.of_type(WAKES_CLIENTS_TYPE_ID).next().is_some()
     }
 

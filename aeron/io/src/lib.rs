@@ -2,7 +2,7 @@
 //! additions that are compiled into Aeron's driver.
 
 pub mod conductor;
-mod counters;
+pub mod counters;
 pub mod flow;
 pub mod idle;
 pub mod images;

@@ -62,7 +62,8 @@ impl Client {
         self.push(command).map(|(_, number)| number)
     }
 
-    /// Sends commands until the window is full, and returns the range of their numbers. Poll before sending the rest.
+    /// Sends commands until the window is full or the venue throttles the session, and returns the range of their
+    /// numbers. Poll before sending the rest.
     /// It waits only for a reconnect. It stops before an invalid command, and fails if the first command is invalid.
     pub fn send(&self, commands: &[impl Command]) -> Result<Range<u64>, Error> {
         let mut link = self.wait_for(Goal::LoggedOn(self.slot), self.timeout_ns)?;
@@ -105,7 +106,8 @@ impl Client {
         Ok(&buffer[..count])
     }
 
-    /// Waits up to `timeout` for events. Returns true if [`Client::poll`] has some.
+    /// Waits up to `timeout` for events. Returns true if [`Client::poll`] has some. The wait also ends when a throttled
+    /// session may send again.
     pub fn wait(&self, timeout: Duration) -> Result<bool, Error> {
         let link = self.wait_for(Goal::Events(self.slot), nanoseconds(timeout))?;
         Ok(link.session(self.slot).events().available(1) > 0)
@@ -158,7 +160,7 @@ impl Client {
     fn push(&self, command: &(impl Command + ?Sized)) -> Result<(Guard<'_>, u64), Error> {
         let mut buffer = [0; COMMAND_BODY_BYTES_MAX];
         let body = command.encode(&mut buffer)?;
-        let mut link = self.wait_for(Goal::Capacity(self.slot), self.timeout_ns)?;
+        let mut link = self.wait_for(Goal::capacity_for(self.slot, body), self.timeout_ns)?;
         let number = link.push_body(self.slot, body)?.expect("the window has capacity");
         link.flush();
         Ok((link, number))

@@ -7,6 +7,7 @@ use crate::transport::{Connection, Transport};
 use engine::rows::CommandRow;
 use sequencer::client::{ClientSession, FrameOutput};
 use sequencer::limits::COMMAND_BODY_BYTES_MAX;
+use sequencer::throttle::message::Priority;
 
 /// Maximum number of commands that a session of a shared link queues in one batch, so that it cannot starve the others.
 const QUOTA_COMMANDS: usize = 512;
@@ -32,9 +33,31 @@ impl<T: Transport> Link<T> {
         self.check_for(subject, slot, now_ns).map(|()| self.session(slot).is_logged_on())
     }
 
-    /// Returns how many commands the session may send now.
+    /// Returns how many orders or messages the session may send now.
     #[inline]
     pub fn send_capacity(&self, slot: Slot) -> usize {
+        self.capacity_for(slot, Priority::Normal)
+    }
+
+    /// Returns how many commands of this priority the session may send now.
+    #[inline]
+    pub(crate) fn capacity_for(&self, slot: Slot, priority: Priority) -> usize {
+        let credit = self.session(slot).protocol.as_ref().map_or(0, |protocol| protocol.credit_remaining(priority));
+        (self.window_capacity(slot) as u64).min(credit) as usize
+    }
+
+    /// Asks for a wake-up if the node's throttle holds back the session's next command.
+    #[inline]
+    pub(crate) fn await_credit(&mut self, slot: Slot, priority: Priority) {
+        if let Some(protocol) = &mut self.sessions.get(slot).protocol
+            && protocol.credit_remaining(priority) == 0
+        {
+            protocol.credit.await_more();
+        }
+    }
+
+    #[inline]
+    fn window_capacity(&self, slot: Slot) -> usize {
         let session = self.session(slot);
         let (Some(protocol), Some(connection), true) = (&session.protocol, self.connection(), session.is_logged_on())
         else {
@@ -59,8 +82,13 @@ impl<T: Transport> Link<T> {
     /// count.
     #[inline]
     pub fn push_rows(&mut self, slot: Slot, rows: &[CommandRow]) -> usize {
-        let rows = &rows[..self.send_capacity(slot).min(rows.len())];
-        self.sender(slot).map_or(0, |(protocol, connection)| protocol.send_rows(rows, connection))
+        let priority = |row: &CommandRow| Priority::of(row.kind.into());
+        let normal = self.send_capacity(slot).min(rows.len());
+        let reserved = rows[normal..].iter().take(self.capacity_for(slot, Priority::High) - normal);
+        let (rows, rest) = rows.split_at(normal + reserved.take_while(|row| priority(row) == Priority::High).count());
+        let count = self.sender(slot).map_or(0, |(protocol, connection)| protocol.send_rows(rows, connection));
+        rest.first().inspect(|next| self.await_credit(slot, priority(next)));
+        count
     }
 
     /// Assigns command numbers to rows and sends them, up to the send capacity. Returns their count.
@@ -81,7 +109,9 @@ impl<T: Transport> Link<T> {
         if body.len() > COMMAND_BODY_BYTES_MAX {
             return Err(Error::InvalidArgument(format!("a command of {} bytes is too long", body.len())));
         }
-        let has_capacity = self.send_capacity(slot) > 0;
+        let priority = Priority::of_body(body);
+        let has_capacity = self.capacity_for(slot, priority) > 0;
+        self.await_credit(slot, priority);
         Ok(self.sender(slot).filter(|_| has_capacity).map(|(protocol, connection)| {
             protocol.send(body, connection);
             protocol.next_number() - 1

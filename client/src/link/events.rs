@@ -7,6 +7,7 @@ use crate::session::{State, session_error};
 use crate::transport::Transport;
 use engine::rows::EventRow;
 use sequencer::client::SessionError;
+use sequencer::client::credit::Credit;
 
 impl<T: Transport> Link<T> {
     /// Returns how many events [`Link::take`] can deliver, up to `limit`. Only when no event is queued does it read the
@@ -168,12 +169,13 @@ impl<T: Transport> Link<T> {
         ))
     }
 
-    /// Takes the session that has had something to read for the longest time. It becomes ready again when more arrives,
+    /// Takes the session that has had events or new credit for the longest time. It becomes ready again when more arrives,
     /// or if a poll leaves some events.
     #[inline]
     pub fn take_ready(&mut self) -> Option<Slot> {
         let slot = self.first_ready()?;
         self.sessions.get(slot).is_ready = false;
+        self.sessions.get(slot).take_renewal();
         if let Some(&later) = self.sessions.ready.get(PREFETCH_SESSIONS) {
             self.sessions.prefetch(later);
             // The address of this session's frames is in the CPU cache by now.
@@ -189,7 +191,9 @@ impl<T: Transport> Link<T> {
         loop {
             let slot = *self.sessions.ready.front()?;
             match &mut self.sessions.all[slot] {
-                Some(session) if session.is_readable() => return Some(slot),
+                Some(session) if session.is_readable() || session.credit().is_some_and(Credit::is_renewed) => {
+                    return Some(slot);
+                }
                 Some(session) => session.is_ready = false,
                 None => _ = self.sessions.ready_but_free.remove(&slot),
             }

@@ -6,8 +6,10 @@ use crate::session::{Resend, State};
 use crate::transport::{Connection, Status, Transport};
 use messages::refusal_reason::RefusalReason;
 use sequencer::client::EGRESS_FRAME_BYTES_MIN;
+use sequencer::client::credit::Credit;
 use sequencer::client::egress_frames::{EgressFrame, Opened, frames, read_resend};
 use sequencer::node::leadership::Leadership;
+use sequencer::throttle::message::Throttle;
 
 /// Unread bytes at which a link of one session stops reading, so that back pressure reaches the node.
 const READ_AHEAD_BYTES: usize = 256 * 1024;
@@ -66,6 +68,8 @@ impl<T: Transport> Link<T> {
                         return fits.then(|| session.decode(message, now_ns)).is_some();
                     }
                     _ if matches!(session.state, State::Migrating { .. }) => return false,
+                    // Its credit may follow any number of unread events.
+                    _ if session.credit().is_some_and(Credit::is_limited) => {}
                     _ if session.is_logged_on() && session.inbox.len_bytes() >= ahead_bytes => return false,
                     _ => {}
                 }
@@ -95,6 +99,7 @@ impl<T: Transport> Link<T> {
                         let logged_on = unshared_slot.filter(|slot| sessions.get(*slot).is_logged_on());
                         sessions.deliver(logged_on.or_else(|| sessions.route(session)), bytes, reader, now_ns);
                     }
+                    EgressFrame::Throttle => sessions.on_throttle(bytes),
                     EgressFrame::Resend => sessions.on_resend(bytes),
                     EgressFrame::Opened => responses.extend(Opened::read(bytes).map(LogonResponse::Opened)),
                     // The remaining frames come from a restarted node, which refuses a logon meant for its predecessor.
@@ -138,6 +143,18 @@ impl<C: Connection> Sessions<C> {
         session.resend = if has_copies { Resend::EventsAndCopies } else { Resend::Events };
         let id = session.claim.session;
         self.routes.replace(id, slot as u32 + 1);
+    }
+
+    /// Applies a throttle at once, ahead of its session's unread frames.
+    #[cold]
+    fn on_throttle(&mut self, frame: &[u8]) {
+        if let Some(throttle) = Throttle::read(frame)
+            && let Some(slot) = self.route(throttle.session)
+            && let Some(protocol) = &mut self.get(slot).protocol
+        {
+            protocol.on_throttle(throttle);
+            self.mark_ready(slot);
+        }
     }
 
     #[inline]

@@ -19,6 +19,7 @@ use sequencer_io::node::counters::Counters;
 use sequencer_io::node::idle::AgentIdle;
 use sequencer_io::node::ingress::Ingress;
 use sequencer_io::node::notices::WarningThrottle;
+use sequencer_io::node::readers::Readers;
 use sequencer_io::node::relief::{Duty, OnDuty, with_relief};
 use std::convert::Infallible;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -48,6 +49,7 @@ pub struct Agent {
     ingress: Ingress,
     peers: AeronPeers,
     reporter: Reporter,
+    readers: Readers,
     warnings: WarningThrottle,
     idle: AgentIdle,
     /// Wakes the driver for the messages to peers.
@@ -153,14 +155,14 @@ impl Agent {
         member: Member,
         ingress: Ingress,
         peers: AeronPeers,
-        counters: Counters,
+        (counters, readers): (Counters, Readers),
         idle: AgentIdle,
         sender: Option<SenderWaker>,
         broadcast: Option<Transmitter>,
     ) -> Self {
         let reporter = Reporter::new(counters);
         let (warnings, codec) = Default::default();
-        Self { member, ingress, peers, reporter, warnings, idle, sender, broadcast, codec }
+        Self { member, ingress, peers, reporter, readers, warnings, idle, sender, broadcast, codec }
     }
 
     /// Runs the member in this thread, beside its disk and relief threads, until the member has stopped, fallen behind
@@ -259,6 +261,8 @@ impl Agent {
         if let Some(notice) = self.member.node().and_then(|node| self.warnings.sessions_low(node)) {
             control.notices.push(notice);
         }
+        let seq = self.member.replica().map_or(0, |replica| replica.position().seq);
+        self.member.set_intake_limit(self.readers.intake_limit(seq, now.steady_ns), now);
         self.reporter.report(&mut self.member, &mut self.peers, control, now.steady_ns);
         Ok(work)
     }

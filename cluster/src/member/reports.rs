@@ -9,6 +9,7 @@ use crate::problem::Problem;
 use crate::wire::{self, Status};
 use sequencer::node::ingress::Ingress;
 use sequencer::node::responses::ResponseStreams;
+use sequencer::throttle::reader_pace::{IntakeLimit, majority_limit};
 use std::collections::BTreeSet;
 
 impl<A: ResponseStreams> Member<A> {
@@ -40,7 +41,21 @@ impl<A: ResponseStreams> Member<A> {
             forked: consensus.contradicting_peers(),
             stranded_hosts: if self.node().is_some() { 0 } else { consensus.health.present_hosts },
             is_impaired: consensus.problem().is_some_and(Problem::impairs),
+            intake_limit: self.intake_limit,
         }
+    }
+
+    /// Sets the limit that this member's own readers need. A leader applies the one that a majority of the voters needs.
+    pub fn set_intake_limit(&mut self, limit: IntakeLimit, now: Now) {
+        if std::mem::replace(&mut self.intake_limit, limit).is_none() && limit.is_some() {
+            self.next_report_ns = now.steady_ns;
+        }
+        let (Role::Leader(leader), consensus) = (&mut self.role, &self.consensus) else { return };
+        let limit_of = |id| match id == consensus.config().id {
+            true => limit,
+            false => consensus.recent_status(id)?.intake_limit,
+        };
+        leader.node.throttler.intake_limit = majority_limit(consensus.membership().voters.iter().map(limit_of));
     }
 
     /// Counts the hosts whose clients have shown their presence to this member.

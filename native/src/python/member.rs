@@ -374,7 +374,7 @@ fn build(
     // SAFETY: Python keeps the Aeron client open until the member is closed.
     let peers = unsafe { AeronPeers::new(node_config.client as _, peers_config)? };
 
-    let NodeParts { sequencer, assigned, users, connections, ingress, counters, mut idle, unparker } =
+    let NodeParts { sequencer, assigned, users, connections, ingress, counters, readers, mut idle, unparker } =
         node_config.parts(&mut replica)?;
     let cluster_config = ClusterConfig {
         cluster,
@@ -392,7 +392,7 @@ fn build(
     let member = cluster_io::Member::new(cluster_config, epoch_config, stored, replica, connections, now());
     idle.strategy.park_at_once();
     let broadcast = node_config.broadcast(checkpointed.index);
-    let agent = Mutex::new(Agent::new(member, ingress, peers, counters, idle, sender, broadcast));
+    let agent = Mutex::new(Agent::new(member, ingress, peers, (counters, readers), idle, sender, broadcast));
     Ok(Member { control: Control::new(unparker, checkpointed.index, retained), files, core, agent })
 }
 

@@ -128,8 +128,17 @@ fn build(config: &NodeConfig, term: u64, mut replica: Replica) -> Result<Node, E
     if !matches!(durability, Durability::Relaxed | Durability::Fsync) {
         return Err(Error::new(Code::InvalidArgument, "a single node's durability must be relaxed or fsync"));
     }
-    let NodeParts { sequencer: sequencer_config, assigned, users, connections, ingress, counters, mut idle, unparker } =
-        config.parts(&mut replica)?;
+    let NodeParts {
+        sequencer: sequencer_config,
+        assigned,
+        users,
+        connections,
+        ingress,
+        counters,
+        readers,
+        mut idle,
+        unparker,
+    } = config.parts(&mut replica)?;
     if durability == Durability::Fsync {
         idle.strategy.yield_at_once();
     }
@@ -139,7 +148,7 @@ fn build(config: &NodeConfig, term: u64, mut replica: Replica) -> Result<Node, E
     assigned.iter().for_each(|assigned| sequencer.assign(assigned));
     sequencer.list_users(&users, config.listed_users_only);
     let node = sequencer::node::Node::new(sequencer, Egress::new(connections, durability));
-    let agent = Agent::new(node, ingress, counters, idle, clock);
+    let agent = Agent::new(node, ingress, counters, readers, idle, clock);
     Ok(Node { handoff, agent: Mutex::new(agent) })
 }
 
@@ -150,6 +159,9 @@ pub mod node {
 
     #[pymodule_export]
     use super::NodeHandle;
+
+    #[pymodule_export]
+    const READER_SEQ_TYPE_ID: i32 = sequencer_io::node::readers::READER_SEQ_TYPE_ID;
 
     #[pyfunction]
     fn counter_labels() -> Vec<String> {

@@ -24,6 +24,7 @@ use sequencer_io::node::counters::Counters;
 use sequencer_io::node::encryption::TlsAcceptor;
 use sequencer_io::node::idle::AgentIdle;
 use sequencer_io::node::ingress::Ingress;
+use sequencer_io::node::readers::Readers;
 use sequencer_io::node::users::{Credentials, UserList, Users};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -35,6 +36,8 @@ use std::time::Duration;
 pub struct NodeConfig {
     /// The journal's directory.
     pub journal: PathBuf,
+    /// The journal's cluster id.
+    journal_id: Vec<u8>,
     /// The address of the node's `aeron_t`.
     pub client: usize,
     /// The address of each `aeron_subscription_t` of the ingress.
@@ -85,6 +88,7 @@ pub struct NodeParts {
     pub connections: Connections,
     pub ingress: Ingress,
     pub counters: Counters,
+    pub readers: Readers,
     pub idle: AgentIdle,
     pub unparker: Unparker,
 }
@@ -104,6 +108,8 @@ impl NodeConfig {
         let tls = TlsAcceptor::new(self.certificate.as_ref().map(|shared| shared.get().0.clone()), self.requires_tls);
         // SAFETY: Python keeps the client open while the node lives.
         let images = unsafe { Images::new(self.client as _) };
+        // SAFETY: Python keeps the client open while the node lives.
+        let driver_counters = unsafe { aeron_io::counters::Counters::new(self.client as _) };
         Ok(NodeParts {
             sequencer: SequencerConfig { durability, tick_interval_ns, session_expiry_ns, logic_version },
             assigned,
@@ -120,6 +126,7 @@ impl NodeConfig {
             ),
             ingress: Ingress::new(self.subscriptions.iter().map(|&address| address as _).collect(), tls),
             counters: Counters::new(self.counters.iter().map(|&address| address as _).collect()),
+            readers: Readers::new(driver_counters, self.journal_id.clone()),
             unparker: parker.unparker(),
             idle: AgentIdle::new(IdleStrategy::new(self.hot, park_max, parker), images, park_max),
         })

@@ -165,6 +165,7 @@ pub mod state_query_codec;
 pub mod state_report_codec;
 pub mod statement_request_codec;
 pub mod statistics_codec;
+pub mod throttle_codec;
 pub mod tick_codec;
 pub mod time_in_force;
 pub mod to_account_name_codec;

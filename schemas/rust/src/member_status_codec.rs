@@ -7,7 +7,7 @@ pub use crate::SBE_SCHEMA_ID;
 pub use crate::SBE_SCHEMA_VERSION;
 pub use crate::SBE_SEMANTIC_VERSION;
 
-pub const SBE_BLOCK_LENGTH: u16 = 247;
+pub const SBE_BLOCK_LENGTH: u16 = 251;
 pub const SBE_TEMPLATE_ID: u16 = 121;
 
 pub mod encoder {
@@ -814,6 +814,22 @@ pub mod encoder {
             self.get_buf_mut().put_u8_at(offset, value as u8);
             self
         }
+
+        /// primitive field 'intakeLimit'
+        /// - min value: 0
+        /// - max value: 4294967294
+        /// - null value: 0xffffffff_u32
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 247
+        /// - encodedLength: 4
+        /// - version: 8
+        #[inline]
+        pub fn intake_limit(&mut self, value: u32) -> &mut Self {
+            let offset = self.offset + 247;
+            self.get_buf_mut().put_u32_at(offset, value);
+            self
+        }
     }
 } // end encoder
 
@@ -1115,6 +1131,16 @@ pub mod decoder {
             }
 
             self.get_buf().get_u8_at(self.offset + 246).into()
+        }
+
+        /// primitive field - 'REQUIRED'
+        #[inline]
+        pub fn intake_limit(&self) -> u32 {
+            if self.acting_version() < 8 {
+                return 0xffffffff_u32;
+            }
+
+            self.get_buf().get_u32_at(self.offset + 247)
         }
     }
 } // end decoder

@@ -10,7 +10,7 @@ use messages::durability::Durability;
 use messages::refusal_reason::RefusalReason;
 use messages::{
     ReadBuf, SBE_SCHEMA_VERSION, challenge_codec, copy_to_codec, event_codec, refused_codec, resend_codec,
-    session_opened_codec,
+    session_opened_codec, throttle_codec,
 };
 
 const SCHEMA_5_SESSION_OPENED_BLOCK_BYTES: u16 = 53;
@@ -52,6 +52,8 @@ pub enum EgressFrame {
     },
     /// Start of a resend of the events that a session has missed. Decode it with [`read_resend`].
     Resend,
+    /// A session's new throttle. Decode it with [`Throttle::read`](crate::throttle::message::Throttle::read).
+    Throttle,
     /// A new challenge: the node has no state for this connection.
     Challenge,
     /// A frame that concerns no session.
@@ -79,6 +81,7 @@ impl EgressFrame {
             }
             challenge_codec::SBE_TEMPLATE_ID => Self::Challenge,
             resend_codec::SBE_TEMPLATE_ID => Self::Resend,
+            throttle_codec::SBE_TEMPLATE_ID => Self::Throttle,
             _ => Self::Other,
         };
         Some((kind, root_end))

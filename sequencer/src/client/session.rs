@@ -2,6 +2,7 @@
 //! decides when to resend and when to report an error. Frames leave through [`FrameOutput`]; the caller supplies
 //! messages and the time.
 
+use super::credit::Credit;
 use super::error::SessionError;
 use super::missed::{LastEvent, Missed};
 use super::pending_commands::PendingCommands;
@@ -12,6 +13,7 @@ use crate::egress::envelope::{EVENT_HEADER_BYTES, Envelope};
 use crate::log::frame::{CommandFields, MESSAGE_HEADER_BYTES, MessageHeader, NEW_ORDER_BODY_BYTES, aligned};
 use crate::session::drop_copies::CopyPosition;
 use crate::short_frames;
+use crate::throttle::message::{Priority, Throttle, UNLIMITED};
 use engine::limits::COMMAND_BODY_BYTES_MAX;
 use engine::message;
 use engine::rows::{CommandRow, EventRow, encode_command};
@@ -20,6 +22,7 @@ use messages::refusal_reason::RefusalReason;
 use messages::session_end::SessionEnd;
 use messages::{
     ReadBuf, challenge_codec, event_codec, outcome_codec, query_outcome_codec, refused_codec, session_closed_codec,
+    throttle_codec,
 };
 use prefetch::{lines_ahead, prefetch};
 use std::collections::BTreeSet;
@@ -50,6 +53,8 @@ pub struct ClientSession {
     id: u32,
     epoch: u32,
     window: u64,
+    /// The numbers that the node's throttle allows.
+    pub credit: Credit,
     next_number: u64,
     acked_through: u64,
     pending: PendingCommands,
@@ -82,6 +87,7 @@ impl ClientSession {
             id: logon.session,
             epoch: logon.epoch,
             window: logon.window,
+            credit: Credit::default(),
             next_number: logon.next_number,
             acked_through: logon.next_number - 1,
             pending: PendingCommands::default(),
@@ -147,6 +153,19 @@ impl ClientSession {
         self.window.saturating_sub(self.next_number - 1 - self.acked_through)
     }
 
+    /// Returns the number of commands of this priority that the node's throttle allows.
+    #[inline]
+    pub fn credit_remaining(&self, priority: Priority) -> u64 {
+        self.credit.remaining(priority, self.next_number)
+    }
+
+    /// Applies a `Throttle` for this session.
+    pub fn on_throttle(&mut self, throttle: Throttle) {
+        if throttle.session == self.id {
+            self.credit.set_limit(throttle.limit, self.next_number);
+        }
+    }
+
     /// Returns the bytes of the commands that await a response.
     #[inline]
     pub fn pending_bytes(&self) -> usize {
@@ -174,6 +193,7 @@ impl ClientSession {
         }
         self.epoch = logon.epoch;
         self.window = logon.window;
+        self.credit.set_limit(UNLIMITED, self.next_number);
         self.scheduled_resend = None;
         self.error = None;
         self.last_response_ns = None;
@@ -294,6 +314,10 @@ impl ClientSession {
         match header.template {
             event_codec::SBE_TEMPLATE_ID => self.event(bytes, now_ns, rows),
             refused_codec::SBE_TEMPLATE_ID => self.refused(bytes, now_ns),
+            throttle_codec::SBE_TEMPLATE_ID => {
+                self.on_throttle(Throttle::read(bytes)?);
+                Some(MESSAGE_HEADER_BYTES + header.block_length as usize)
+            }
             challenge_codec::SBE_TEMPLATE_ID => {
                 // A new node has read this connection's stream from its `Connect` on, and does not know this logon.
                 self.error = self.error.or(Some(SessionError::LoggedOff));

@@ -30,6 +30,11 @@ impl ByConnection {
         self.0.range((connection, 0)..=(connection, u32::MAX)).next().is_some()
     }
 
+    /// Returns true if a connection has more than one session.
+    pub fn has_several(&self, connection: ConnectionId) -> bool {
+        self.0.range((connection, 0)..=(connection, u32::MAX)).nth(1).is_some()
+    }
+
     /// Removes and returns the lowest session id of a connection.
     pub fn take(&mut self, connection: ConnectionId) -> Option<u32> {
         let &first = self.0.range((connection, 0)..=(connection, u32::MAX)).next()?;

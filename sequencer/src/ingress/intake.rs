@@ -13,6 +13,7 @@ use crate::session::outcome::Outcome;
 use crate::session::table::{Session, Sessions};
 use crate::session::tenants::{ClientTag, QuotaHolder, Usage, tenant_name};
 use crate::session::users::{OPERATOR, User, UserName};
+use crate::throttle::throttler::{Sender, SessionLogon};
 use messages::logoff_codec;
 use messages::refusal_reason::RefusalReason;
 use std::collections::{BTreeSet, VecDeque};
@@ -305,6 +306,17 @@ impl Intake {
             matches(connection, &overlay.principals).then_some((connection, session, overlay.epoch))
         };
         self.attached.iter().filter_map(matching_logon).collect()
+    }
+
+    /// Returns a session's logon, unless it has no connection.
+    pub fn logon_of(&self, session: u32) -> Option<SessionLogon> {
+        let overlay = self.overlays.get(session).filter(|overlay| !matches!(overlay.connection, 0 | INHERITED))?;
+        let Overlay { connection, epoch, holder, .. } = *overlay;
+        let sender = match holder.tenant.unwrap_or(holder.user) {
+            OPERATOR => Sender::Operator(connection),
+            owner => Sender::Owner(owner),
+        };
+        Some(SessionLogon { connection, epoch, sender, is_shared: self.attached.has_several(connection) })
     }
 
     /// Records the credentials that use a session's logon.

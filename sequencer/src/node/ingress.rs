@@ -91,7 +91,9 @@ impl<A: ResponseStreams> Node<A> {
         for index in (first..count).chain(0..first) {
             let connection = self.streams.connection(ingress.stream_id(index), index, &mut self.egress.connections);
             let is_below_in_flight_limit = self.sequencer.is_below_in_flight_limit(self.streams.in_flight(connection));
-            if !is_below_in_flight_limit && count > 1 {
+            // The throttler sees a command only when it is executed, so it needs that limit for a single stream too.
+            let is_limited = count > 1 || self.throttler.is_active();
+            if is_limited && !is_below_in_flight_limit || self.throttler.blocks(connection) {
                 continue;
             }
             let mut poll = StreamPoll { connection, is_stopped, read_bytes: 0, stamped_bytes: 0 };
@@ -339,7 +341,9 @@ impl<A: ResponseStreams> Node<A> {
         };
         match opened {
             Ok(attached) => {
-                if MessageHeader::read(message).is_some_and(|header| header.version < ROLL_CALL_SCHEMA_VERSION) {
+                let schema_version = MessageHeader::read(message).map_or(0, |header| header.version);
+                self.streams.set_schema_version(connection, schema_version);
+                if schema_version < ROLL_CALL_SCHEMA_VERSION {
                     self.streams.set_presence(connection, Presence::Assumed);
                 }
                 let Attached { session, epoch, .. } = attached;

@@ -29,6 +29,8 @@ struct Stream {
     /// Correlation id of its last `Connect`.
     connect_id: u64,
     presence: Presence,
+    /// Schema version of its last logon.
+    schema_version: u16,
 }
 
 /// The clients' ingress streams, by connection id.
@@ -95,8 +97,14 @@ impl IngressStreams {
         if slot_index == self.slots.len() {
             self.slots.push(None);
         }
-        self.slots[slot_index] =
-            Some(Stream { name, seen: true, user: None, connect_id: 0, presence: Presence::Unknown });
+        self.slots[slot_index] = Some(Stream {
+            name,
+            seen: true,
+            user: None,
+            connect_id: 0,
+            presence: Presence::Unknown,
+            schema_version: 0,
+        });
         slot_index as ConnectionId + 1
     }
 
@@ -127,6 +135,17 @@ impl IngressStreams {
         if let Some(stream) = self.slots.get_mut(slot_index(connection)).and_then(Option::as_mut) {
             stream.presence = presence;
         }
+    }
+
+    pub(super) fn set_schema_version(&mut self, connection: ConnectionId, version: u16) {
+        if let Some(stream) = self.slots.get_mut(slot_index(connection)).and_then(Option::as_mut) {
+            stream.schema_version = version;
+        }
+    }
+
+    /// Returns the schema version of a connection's client; 0 before its first logon.
+    pub(super) fn schema_version(&self, connection: ConnectionId) -> u16 {
+        self.slots.get(slot_index(connection)).and_then(Option::as_ref).map_or(0, |stream| stream.schema_version)
     }
 
     /// Iterates over the id and the presence of each stream.

@@ -24,6 +24,9 @@ class Agent:
     def __new__(cls, replica: Replica) -> Self: ...
     def set_event_output(self, output: EventOutput) -> None: ...
     def set_market_output(self, output: MarketOutput | None) -> None: ...
+    def set_seq_counter(self, address: int) -> None:
+        """Write the replica's seq to this Aeron counter from here on; 0 for none. Remove it before it is closed."""
+
     def is_full(self) -> bool:
         """True if an output's backlog is full, so that no block should be executed."""
 

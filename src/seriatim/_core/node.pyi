@@ -3,7 +3,10 @@ from typing import Any, Self, final
 from seriatim._core.journal import Appender
 from seriatim._core.replica import Replica, State
 
-__all__ = ["Node", "counter_labels", "is_allowed_response_channel"]
+__all__ = ["READER_SEQ_TYPE_ID", "Node", "counter_labels", "is_allowed_response_channel"]
+
+READER_SEQ_TYPE_ID: int
+"""Type of the Aeron counter with which a reader asks for back pressure. Its key is the journal's cluster id."""
 
 @final
 class Node:

@@ -384,7 +384,8 @@ impl ActiveSession {
         let has_pending_output = !self.client.output().is_empty() || connection.has_pending_output();
         let has_progress =
             !is_disconnected && (written > 0 || (!has_pending_output && self.client.close_reason().is_none()));
-        let has_command = self.client.command().is_some() && shared.is_logged_on(self.slot);
+        let may_send = shared.is_logged_on(self.slot) && !shared.venue.link.session(self.slot).awaits_credit();
+        let has_command = self.client.command().is_some() && may_send;
         let has_more =
             is_deferred || has_backlog || consumed > 0 || has_command || self.client.can_resume_input(now_ns);
         Ok(ServeResult { has_progress, has_more })
@@ -447,12 +448,15 @@ impl ActiveSession {
         link.check_session(self.slot, link_ns).map(|()| total >= EVENTS_PER_CYCLE)
     }
 
-    /// Sends the client's queued commands. Returns true if the session's window or its share of the link is full.
+    /// Sends the client's queued commands. Returns true if the session's window or its share of the link is full. A
+    /// throttled session is served again when its credit arrives.
     fn send_commands(&mut self, shared: &mut SharedState<impl Environment>) -> Result<bool, Error> {
         let mut sent_ns = None;
         while let Some(command) = self.client.command() {
             let sent_ns = *sent_ns.get_or_insert_with(|| shared.environment.now_ns());
-            let Some(number) = shared.venue.link.push_body(self.slot, command)? else { return Ok(true) };
+            let Some(number) = shared.venue.link.push_body(self.slot, command)? else {
+                return Ok(!shared.venue.link.session(self.slot).awaits_credit());
+            };
             if let Some(received_ns) = self.client.command_received_ns() {
                 self.in_flight.send(number, received_ns, sent_ns);
             }

@@ -91,7 +91,7 @@ impl Request {
         let Some(current) = wait else { return Ok(true) };
         let is_over = current.check(link, now_ns)?;
         match (&*next_step, current.goal) {
-            (NextStep::Send { body, awaits_response }, Goal::Capacity(slot)) if is_over => {
+            (NextStep::Send { body, awaits_response }, Goal::Capacity(slot, _)) if is_over => {
                 *number = link.push_body(slot, body)?.expect("the window has capacity");
                 link.flush();
                 let reservation = awaits_response.then(|| link.reserve(slot, *number));
@@ -99,13 +99,9 @@ impl Request {
                     .map(|reservation| Wait::new(Goal::Response(slot, reservation), handle.timeout_ns, now_ns));
                 *next_step = reservation.map_or(NextStep::Nothing, NextStep::Reserved);
             }
-            (_, Goal::Capacity(slot)) if !handle.waits() => {
+            (_, Goal::Capacity(slot, _)) if !handle.waits() => {
                 let session = link.session(slot);
-                return Err(if session.is_logged_on() {
-                    Error::WindowFull(session.logon()?.window)
-                } else {
-                    disconnected_error()
-                });
+                return Err(if session.is_logged_on() { session.capacity_error() } else { disconnected_error() });
             }
             (_, Goal::Events(slot))
                 if !handle.waits() && !link.session(slot).is_logged_on() && link.session(slot).events().is_empty() =>

@@ -146,7 +146,7 @@ impl Session {
     ) -> PyResult<Request> {
         self.0.handle.check_sender()?;
         let body = Body::of(message, OriginArguments { key, key_life_s, next_in })?;
-        Ok(self.request(Goal::Capacity(self.0.slot), None, NextStep::Send { body, awaits_response }))
+        Ok(self.request(Goal::capacity_for(self.0.slot, &body), None, NextStep::Send { body, awaits_response }))
     }
 
     fn batch(&self, topic: &str, key: Option<TimedKey>) -> PyResult<Batch> {

@@ -16,7 +16,7 @@ use sequencer::log::frame::SequencedFrame;
 use sequencer::replica::{LogPosition, Replica};
 use sequencer_io::error::Error;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -29,9 +29,18 @@ const PARK_MAX: Duration = Duration::from_millis(250);
 struct Outputs {
     events: Option<Py<EventOutput>>,
     market: Option<Py<MarketOutput>>,
+    /// The address of the Aeron counter through which the node follows this reader, or 0.
+    seq_counter: usize,
 }
 
 impl Outputs {
+    fn publish_seq(&self, seq: u64) {
+        if self.seq_counter != 0 {
+            // SAFETY: Python removes the address, under the lock of the outputs, before it closes the counter.
+            unsafe { &*(self.seq_counter as *const AtomicU64) }.store(seq, Ordering::Relaxed);
+        }
+    }
+
     fn is_full(&self) -> bool {
         self.events.as_ref().is_some_and(|output| output.get().backlog().is_full())
             || self.market.as_ref().is_some_and(|output| output.get().backlog().is_full())
@@ -100,6 +109,7 @@ impl Agent {
         if let Some(run) = events {
             run.end(span, replica, blocks);
         }
+        outputs.publish_seq(replica.position().seq);
         Ok(())
     }
 
@@ -178,6 +188,10 @@ impl Agent {
     fn set_market_output(&self, py: Python<'_>, output: Option<Py<MarketOutput>>) {
         py.detach(|| std::mem::replace(&mut lock(&self.outputs).market, output));
         lock(&self.ring).iter().for_each(|ring| ring.interrupt()); // the output has deadlines of its own
+    }
+
+    fn set_seq_counter(&self, py: Python<'_>, address: usize) {
+        py.detach(|| lock(&self.outputs).seq_counter = address);
     }
 
     fn is_full(&self, py: Python<'_>) -> bool {

@@ -39,7 +39,7 @@ pub fn cluster() -> Vec<Vector> {
             role: MemberRole::Leader, healthy: Boolean::True,
             wall_time: 11_i64, durable_term: 8_u64, log_term: 7_u64, commit_term: 6_u64, commit_hash: 79_u64,
             lost_term: 5_u64, lost_index: 4712_u64, lost_durable_index: 4710_u64,
-            forked: &[5_u8; 16], stranded_hosts: 2_u16, impaired: Boolean::True,
+            forked: &[5_u8; 16], stranded_hosts: 2_u16, impaired: Boolean::True, intake_limit: 36_000_u32,
         }),
     ]
 }

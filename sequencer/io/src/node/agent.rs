@@ -6,6 +6,7 @@ use super::handoff::{CommitTracker, JournalHandoff};
 use super::idle::AgentIdle;
 use super::ingress::Ingress;
 use super::notices::WarningThrottle;
+use super::readers::Readers;
 use super::relief::{Duty, OnDuty, with_relief};
 use super::statistics::CommandStatistics;
 use crate::clock::Clock;
@@ -27,6 +28,7 @@ pub struct Agent {
     pub node: Node,
     ingress: Ingress,
     counters: Counters,
+    readers: Readers,
     commits: CommitTracker,
     statistics: CommandStatistics,
     idle: AgentIdle,
@@ -80,11 +82,19 @@ fn run_until_stopped(duty: &mut OnDuty<NodeDuty>) -> Result<(), Error> {
 
 impl Agent {
     /// Creates an agent, ready to run.
-    pub fn new(node: Node, ingress: Ingress, counters: Counters, idle: AgentIdle, clock: Clock) -> Self {
+    pub fn new(
+        node: Node,
+        ingress: Ingress,
+        counters: Counters,
+        readers: Readers,
+        idle: AgentIdle,
+        clock: Clock,
+    ) -> Self {
         Self {
             node,
             ingress,
             counters,
+            readers,
             commits: CommitTracker::default(),
             statistics: CommandStatistics::default(),
             idle,
@@ -190,6 +200,8 @@ impl Agent {
             self.node.sequencer.set_listed_users_only(list.listed_users_only);
             work += 1;
         });
+        let persisted = self.node.sequencer.positions().persisted;
+        self.node.throttler.intake_limit = self.readers.intake_limit(persisted, now_ns);
         self.wall_ahead_ns = self.clock.follow_wall();
         self.publish(handoff);
         if now_ns >= self.details_ns {

@@ -10,6 +10,7 @@ pub mod idle;
 pub mod ingress;
 pub mod notices;
 mod packed;
+pub mod readers;
 pub mod relief;
 pub mod response_channel;
 mod response_stream;
