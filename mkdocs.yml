@@ -41,6 +41,7 @@ nav:
       - concepts/architecture.md
       - concepts/cluster.md
       - concepts/failover.md
+      - concepts/back-pressure.md
       - concepts/guarantees.md
       - concepts/matching.md
       - concepts/funds.md

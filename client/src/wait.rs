@@ -126,7 +126,8 @@ impl Wait {
             Goal::Outcome(slot, reservation) => self.check_outcome(link, slot, reservation, now_ns),
             Goal::Events(slot) => {
                 let has_events = link.has_events(slot, EVENTS_PER_POLL, now_ns)?;
-                self.has_credit |= link.session_mut(slot).take_renewal();
+                // A poll, which has no timeout, leaves the wake-up to the wait that follows it.
+                self.has_credit |= !has_events && self.timeout_ns > 0 && link.session_mut(slot).take_renewal();
                 Ok(has_events || self.has_credit || is_expired)
             }
             Goal::NextEvents(slot) => {

@@ -103,9 +103,12 @@ class Playback:
                 if rows["kind"][position] == 0:
                     sent = int(self._submit(bodies.popleft()))
                     position += 1
-                else:
-                    sent = client.send(rows[position:end])
+                elif sent := client.send(rows[position:end]):
                     position += sent
+                else:  # throttled
+                    client.wait(WAIT_MAX_S)
+                    self._poll()
+                    continue
                 while precautions and precautions[0] < position:
                     self._precautions.add(client.next_number - position + precautions.popleft())
                     sent -= 1

@@ -4,6 +4,7 @@ import json
 import shutil
 import signal
 import subprocess
+import time
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from dataclasses import dataclass
@@ -92,9 +93,11 @@ def crossing_orders(count: int) -> np.ndarray:
 
 
 def send_all(client: Client, rows: np.ndarray) -> None:
-    """Send rows and wait for their responses. A wait that its credit did not end would outlast the test."""
+    """Send rows and wait for their responses."""
     sent, target = 0, client.next_number - 1 + len(rows)
     while client.answered < target:
         sent += client.send(rows[sent:])
         if not len(client.poll()) and client.answered < target:
+            deadline = time.monotonic() + TIMEOUT_S
             client.wait(TIMEOUT_S)
+            assert time.monotonic() < deadline, "new credit must end the wait"

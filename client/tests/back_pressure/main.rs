@@ -2,7 +2,7 @@
 
 mod venue;
 
-use client::config::SECOND_NS;
+use client::config::{Claim, SECOND_NS};
 use client::wait::{Goal, Wait};
 use engine::message;
 use engine::rows::CommandRow;
@@ -154,6 +154,22 @@ fn a_gateway_slows_only_its_heavy_client_whose_cancel_does_not_wait() {
 }
 
 #[test]
+fn a_new_logon_of_a_throttled_session_is_throttled_again_and_later_released() {
+    let (mut venue, _) = Venue::new(READS_PER_MS);
+    let gateway = venue.link(true);
+    let (heavy @ (_, slot), _) = (venue.log_on(gateway, "heavy"), venue.log_on(gateway, "light"));
+    venue.run(1_000, flood(heavy));
+    let session = venue.links[gateway].session(slot).logon().unwrap().session;
+    let other = venue.link(false);
+    let slot = venue.links[other].add_session(Claim { session, ..Claim::new(1) }, None);
+    venue.links[other].log_on(slot, venue.now_ns).unwrap();
+    venue.run(15, |_| {});
+    assert!((1..10_000).contains(&venue.links[other].send_capacity(slot)));
+    venue.run(1_000, |_| {});
+    assert_eq!(venue.links[other].send_capacity(slot), 65_536);
+}
+
+#[test]
 fn a_sender_gets_one_share_however_many_sessions_it_has() {
     let (mut venue, _) = Venue::new(READS_PER_MS);
     let gateway = venue.link(true);
@@ -237,6 +253,7 @@ fn credit_ends_a_wait_for_events_and_makes_a_session_ready() {
         let (mut wait, mut ended) = (Wait::new(Goal::Events(slot), SECOND_NS, venue.now_ns), Vec::new());
         venue.run(12, |venue| {
             let link = &mut venue.links[link];
+            Wait::new(Goal::Events(slot), 0, venue.now_ns).check(link, venue.now_ns).expect("a poll");
             ended.push(if is_shared { link.take_ready().is_some() } else { wait.check(link, venue.now_ns).unwrap() });
         });
         assert!(!ended[0] && ended.contains(&true), "{ended:?}");

@@ -258,8 +258,9 @@ impl Agent {
         if let Some(connections) = self.member.connections() {
             work += connections.maintain(&mut self.ingress, now.steady_ns)?;
         }
-        if let Some(notice) = self.member.node().and_then(|node| self.warnings.sessions_low(node)) {
-            control.notices.push(notice);
+        if let Some(node) = self.member.node() {
+            let notices = [self.warnings.sessions_low(node), self.warnings.throttled(node, now.steady_ns)];
+            notices.into_iter().flatten().for_each(|notice| control.notices.push(notice));
         }
         let seq = self.member.replica().map_or(0, |replica| replica.position().seq);
         self.member.set_intake_limit(self.readers.intake_limit(seq, now.steady_ns), now);

@@ -116,11 +116,11 @@ impl NodeHandle {
 }
 
 /// The fields of a [`Notice`].
-pub type NoticeFields = (bool, UserName, [u8; 64], u64);
+pub type NoticeFields = (u8, UserName, [u8; 64], u64);
 
 /// Takes all pending notices.
 pub fn notices(take: impl FnMut() -> Option<Notice>) -> Vec<NoticeFields> {
-    std::iter::from_fn(take).map(|notice| (notice.is_denial, notice.user, notice.source, notice.count)).collect()
+    std::iter::from_fn(take).map(|notice| (notice.kind as u8, notice.user, notice.source, notice.count)).collect()
 }
 
 fn build(config: &NodeConfig, term: u64, mut replica: Replica) -> Result<Node, Error> {

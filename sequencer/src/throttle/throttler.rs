@@ -130,6 +130,12 @@ impl Throttler {
         !self.accounts.is_empty()
     }
 
+    /// Returns one of the throttled sessions.
+    pub fn throttled_session(&self) -> Option<u32> {
+        let mut accounts = self.accounts.iter().take_while(|_| self.throttled_sessions > 0);
+        accounts.find(|account| account.throttled.is_some()).map(|account| account.session)
+    }
+
     /// Returns true if a connection is not to be read.
     #[inline(always)]
     pub fn blocks(&self, connection: ConnectionId) -> bool {

@@ -90,7 +90,8 @@ class Client(BaseClient):
         self._close_blocking()
 
     def send(self, commands: np.ndarray) -> int:
-        """Send rows of a COMMAND array until the window is full, and return how many. Poll to make room for the rest:
+        """Send rows of a COMMAND array until the window is full or the venue throttles this session, and return how
+        many. Poll to make room for the rest:
 
             sent = 0
             while sent < len(commands):
@@ -114,8 +115,8 @@ class Client(BaseClient):
         key_life_s: float = KEY_LIFE_S,
         next_in: int | None = None,
     ) -> int:
-        """Send one command and return its number. It waits only for a reconnect, or while the window is full; then it
-        raises NoAnswer after `timeout_s`.
+        """Send one command and return its number. It waits only for a reconnect, or while the window is full or the
+        session is throttled; then it raises NoAnswer after `timeout_s`.
 
         The venue remembers `key` for `key_life_s`. The same command with the same key is not executed again, but gets a
         row of kind `OUTCOME`; another command with that key is rejected (`KEY_REUSED`). `next_in` is the sequence
@@ -186,7 +187,9 @@ class Client(BaseClient):
             return reply.result()
 
     def wait(self, timeout_s: float) -> bool:
-        """Wait up to `timeout_s` for events, and return True if `poll` has some. Raises the same errors as `poll`."""
+        """Wait up to `timeout_s` for events, and return True if `poll` has some. The wait also ends when a throttled
+        session may send again. Raises the same errors as `poll`.
+        """
         return self._session.events(EVENTS_MAX, timeout_s, False).wait()
 
     def events(

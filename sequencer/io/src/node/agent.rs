@@ -208,7 +208,8 @@ impl Agent {
             self.details_ns = now_ns + DETAILS_INTERVAL_NS;
             self.counters.publish_details(&self.node, &self.commits, &self.statistics);
         }
-        self.warnings.sessions_low(&self.node).inspect(|notice| handoff.notices.push(*notice));
+        let notices = [self.warnings.sessions_low(&self.node), self.warnings.throttled(&self.node, now_ns)];
+        notices.into_iter().flatten().for_each(|notice| handoff.notices.push(notice));
         Ok(work)
     }
 

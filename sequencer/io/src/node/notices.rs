@@ -11,16 +11,27 @@ use std::sync::{Mutex, PoisonError};
 const DENIED_PER_MINUTE: u32 = 10;
 const MINUTE_NS: i64 = 60_000_000_000;
 
+/// The subject of a warning.
+#[derive(Clone, Copy)]
+pub enum NoticeKind {
+    /// Logons were denied. The count is their number since the last notice.
+    Denied,
+    /// Sessions are running out. The count is the number left.
+    SessionsLow,
+    /// A session is throttled. The count is its id.
+    Throttled,
+}
+
 /// A warning to log.
 #[derive(Clone, Copy)]
 pub struct Notice {
-    /// True if logons were denied, false if sessions are running out.
-    pub is_denial: bool,
-    /// The user name that the logon claimed.
+    /// Its subject.
+    pub kind: NoticeKind,
+    /// The user name that the logon claimed, or the session's user.
     pub user: UserName,
     /// The logon's source identity, as Aeron reports it.
     pub source: [u8; 64],
-    /// Logons denied since the last notice, or sessions left.
+    /// See [`NoticeKind`].
     pub count: u64,
 }
 
@@ -30,6 +41,8 @@ pub struct WarningThrottle {
     denials: DenialLimiter,
     /// Number of free sessions at the last warning.
     sessions_left: Option<u32>,
+    /// Time of the last warning about a throttled session.
+    throttled_ns: Option<i64>,
 }
 
 impl WarningThrottle {
@@ -45,10 +58,21 @@ impl WarningThrottle {
         self.on_sessions_left(SESSION_QUOTA.max - node.sequencer.replica().sessions().count())
     }
 
+    /// Names a throttled session, at most once a minute.
+    pub fn throttled(&mut self, node: &Node, now_ns: i64) -> Option<Notice> {
+        if self.throttled_ns.is_some_and(|last_ns| now_ns - last_ns < MINUTE_NS) {
+            return None;
+        }
+        let session = node.throttler.throttled_session()?;
+        self.throttled_ns = Some(now_ns);
+        let user = node.sequencer.replica().sessions().get(session)?.owner;
+        Some(Notice { kind: NoticeKind::Throttled, user, source: [0; 64], count: session.into() })
+    }
+
     fn on_sessions_left(&mut self, left: u32) -> Option<Notice> {
         (self.sessions_left != Some(0) && left <= self.sessions_left.unwrap_or(SESSION_QUOTA.max) / 2).then(|| {
             self.sessions_left = Some(left);
-            Notice { is_denial: false, user: [0; 16], source: [0; 64], count: u64::from(left) }
+            Notice { kind: NoticeKind::SessionsLow, user: [0; 16], source: [0; 64], count: u64::from(left) }
         })
     }
 }
@@ -73,7 +97,7 @@ impl DenialLimiter {
             return None;
         }
         self.logged += 1;
-        Some(Notice { is_denial: true, user, source, count: std::mem::take(&mut self.unlogged) })
+        Some(Notice { kind: NoticeKind::Denied, user, source, count: std::mem::take(&mut self.unlogged) })
     }
 }
 
