@@ -1,8 +1,6 @@
 """Keeps the processes of a venue running, and reports their state."""
 
-import json
 import os
-import re
 import sys
 import time
 from contextlib import suppress
@@ -10,15 +8,13 @@ from dataclasses import dataclass, field
 
 from seriatim import _build
 from seriatim._common.log import Log
+from seriatim.venue.log_relay import LogRelay
 from seriatim.venue.supervisor.cluster import SupervisedMember
 from seriatim.venue.supervisor.process import SupervisedProcess
+from seriatim.venue.supervisor.watchdog import Watchdog
 
 log = Log("seriatim.up")
 
-SHOWN_WARNINGS = (
-    r"\S+ (warning|error): "
-    r"(a certificate |started on a backup|the restored venue |.*the journal's cluster|.* funds=)"
-)
 STOP_TIMEOUT_S = 30.0
 RESTART_DELAY_S = 2.0
 """Delay before a component that has exited is restarted."""
@@ -34,7 +30,7 @@ def _installed_at_ns() -> int:
 
 @dataclass
 class Component:
-    """A supervised process of the venue, with its restart state."""
+    """A supervised process of the venue, with its restart state. It is ended if it is frozen."""
 
     name: str
     supervised: SupervisedProcess
@@ -52,25 +48,12 @@ class Component:
     _installed_ns: int = field(default_factory=_installed_at_ns, init=False)
 
     def __post_init__(self) -> None:
-        self.supervised.on_log = self._show_warning
+        self._relay = LogRelay(self.name, prints=self.supervised.subcommand == "service")
+        self.supervised.on_log, self.supervised.watchdog = self._relay.on_line, Watchdog(self._relay.on_freeze)
 
     def forward_log(self) -> None:
-        """Repeat the component's whole log in this process's."""
-        self.supervised.on_log, self.supervised.on_raw_log = None, self._forward
-
-    def _forward(self, line: str) -> None:
-        try:
-            details = json.loads(line)
-            emit, event = getattr(log, details.pop("level")), details.pop("event")
-            del details["timestamp"]
-        except (ValueError, TypeError, AttributeError, KeyError):
-            emit, event, details = log.info if self.supervised.subcommand == "service" else log.error, line, {}
-        emit(event, **details | {"component": self.name})
-
-    def _show_warning(self, line: str) -> None:
-        """Print the warnings about certificates, restores and funds from the component's otherwise hidden log."""
-        if re.match(SHOWN_WARNINGS, line):
-            warn(f"{self.name}: {line}")
+        """Repeat the component's whole log in this process's, not only its warnings and errors."""
+        self._relay.show_all()
 
     @property
     def state(self) -> str:
@@ -102,6 +85,7 @@ class Component:
 
     def poll(self) -> bool:
         """Restart the process after a delay if it has exited. Return True if it has exited for a new reason."""
+        self._relay.poll()
         if self.is_deferred or self.supervised.is_running:
             return False
         now = time.monotonic()

@@ -194,7 +194,8 @@ def gateways_miss_the_changes(churn: Churn, host: Host) -> Host:
         os.kill(pid, signal.SIGSTOP)
     churn.change_without(host)
     for pid in gateways:
-        os.kill(pid, churn.random.choice((signal.SIGCONT, signal.SIGKILL)))
+        with suppress(ProcessLookupError):  # on a slow machine, `seriatim up` has restarted it by now
+            os.kill(pid, churn.random.choice((signal.SIGCONT, signal.SIGKILL)))
     return host
 
 

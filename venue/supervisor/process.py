@@ -16,7 +16,8 @@ from typing import Any, Self
 
 from seriatim._common.spares import spare, start_process
 from seriatim.errors import NoAnswer, NodeFailed
-from seriatim.venue.runtime.readiness import PIPE_VARIABLE, READY, SERVING, SOCKET_VARIABLE
+from seriatim.venue.runtime.readiness import HEARTBEAT, PIPE_VARIABLE, READY, SERVING, SOCKET_VARIABLE
+from seriatim.venue.supervisor.watchdog import Watchdog
 
 READY_TIMEOUT_S = 120.0
 READY_POLL_S = 0.1
@@ -56,9 +57,9 @@ class SupervisedProcess:
         self.log: deque[str] = deque(maxlen=LOG_LINES_KEPT)
         """The latest lines of standard error, across restarts."""
         self.on_log: Callable[[str], None] | None = None
-        """Receives each line of standard error as plain text, in another thread."""
-        self.on_raw_log: Callable[[str], None] | None = None
-        """Receives each line as it was written."""
+        """Receives each line of standard error, in another thread."""
+        self.watchdog: Watchdog | None = None
+        """Ends the process if it is frozen. It takes effect at the next start."""
         self.ready_fields: dict[str, Any] = {}
         """The addresses that it reported when it last became ready."""
         self._name = f"`seriatim {arguments[0]}`"
@@ -66,6 +67,7 @@ class SupervisedProcess:
         self._environment = {**os.environ, **(environment or {})}
         self._environment.pop(SOCKET_VARIABLE, None)  # it belongs to this process
         self._became_ready = False
+        self._current_watchdog: Watchdog | None = None
 
     @property
     def is_running(self) -> bool:
@@ -106,6 +108,9 @@ class SupervisedProcess:
             os.close(childs_end)
         assert self.process.stderr is not None
         self._ready_or_exited, self._became_ready = threading.Event(), False
+        self._current_watchdog = self.watchdog
+        if self.watchdog is not None:
+            self.watchdog.watch(self.process)
         pipes = _LineReader(self.process.stderr.fileno()), _LineReader(reports)
         self._log_reader = threading.Thread(target=self._read_pipes, args=pipes, daemon=True)
         self._log_reader.start()
@@ -159,6 +164,8 @@ class SupervisedProcess:
         assert self.process is not None
         code = self.process.wait(STOP_TIMEOUT_S)
         self._log_reader.join(STOP_TIMEOUT_S)
+        if frozen := self._freeze_reason():
+            return frozen
         if code < 0:
             return f"killed by signal {-code}: {signal.strsignal(-code)}"
         if code == 0 or not self.log or self.log[-1].startswith("{"):  # a log event, not an error message
@@ -204,25 +211,28 @@ class SupervisedProcess:
         self.close()
 
     def _start_error(self) -> NodeFailed:
-        return NodeFailed(f"{self._name} did not start: {self.last_log_line()}")
+        return NodeFailed(f"{self._name} did not start: {self._freeze_reason() or self.last_log_line()}")
+
+    def _freeze_reason(self) -> str:
+        freeze = self._current_watchdog and self._current_watchdog.freeze
+        return f"frozen: {freeze.reason}" if freeze else ""
 
     def _read_pipes(self, log: "_LineReader", reports: "_LineReader") -> None:
         """Read until both pipes end; `--log-file` ends the log early. A report takes effect after the log lines that
-        the process wrote before it.
+        the process wrote before it. The watchdog runs here too, so it judges no process whose pipes are not being read.
         """
+        watchdog = self._current_watchdog
         try:
             while pipes := [pipe for pipe in (log, reports) if not pipe.has_ended]:
                 poller = select.poll()
                 for pipe in pipes:
                     poller.register(pipe.descriptor, select.POLLIN)
-                poller.poll()
+                poller.poll(None if watchdog is None else 1_000 * watchdog.poll())
                 reported = reports.read()
                 for line in log.read():
                     self.log.append(line)
-                    if self.on_raw_log is not None:
-                        self.on_raw_log(line)
                     if self.on_log is not None:
-                        self.on_log(_plain_text(line))
+                        self.on_log(line)
                 for line in reported:
                     self._on_report(line)
         finally:
@@ -230,6 +240,8 @@ class SupervisedProcess:
             self._ready_or_exited.set()
 
     def _on_report(self, line: str) -> None:
+        if line.startswith(HEARTBEAT) and self._current_watchdog is not None:
+            self._current_watchdog.on_heartbeat(line.removeprefix(HEARTBEAT))
         if line.startswith(SERVING):
             self.ready_fields = json.loads(line.removeprefix(SERVING))
         if line.startswith(SERVING) or (line == READY and self._runs_alone):

@@ -3,6 +3,7 @@
 import os
 import signal
 from collections.abc import Iterator
+from contextlib import suppress
 from decimal import Decimal
 from email.message import Message
 from pathlib import Path
@@ -107,7 +108,8 @@ def test_the_operator_sees_the_members_and_a_change_of_leader(tmp_path: Path, br
             wait_for(lambda: rows()[leader][3] != "0")
             browser.screenshot(tmp_path / "members.png")
         finally:
-            os.kill(pid, signal.SIGCONT)
+            with suppress(ProcessLookupError):  # on a slow machine, `seriatim up` has restarted it by now
+                os.kill(pid, signal.SIGCONT)
         for member in load_cluster(folder / "cluster.toml").members:
             member.key.unlink()
         browser.until("document.querySelector('#members p').textContent.includes('cannot be queried')")
