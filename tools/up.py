@@ -92,8 +92,8 @@ def command(
     In the directory of a host (`seriatim cluster create` or `join`), it runs that host's member or standby and all that
     belongs beside it, and prints their logs.
 
-    Each node has a recorder, which also publishes market data. A process that exits is restarted.
-    With --archive, each journal and log has its own subdirectory of DIR.
+    Each node has a recorder, which also publishes market data. A process that exits or is frozen is restarted, and
+    its warnings are shown. With --archive, each journal and log has its own subdirectory of DIR.
 
     \b
     Examples:
@@ -234,7 +234,8 @@ def run(running: RunningVenue, secret: str | None, *, is_new: bool, as_json: boo
             return stopped.is_set()
 
         activity = LeaderActivity(supervised.cluster) if supervised.cluster else Activity(supervised.aeron_dir)
-        supervise(components, activity, poll_and_wait, live_view=console.is_terminal and not (as_json or files.is_host))
+        live_view = console.is_terminal and not (as_json or files.is_host)
+        supervise(components, activity, poll_and_wait, live_view=live_view, as_json=as_json)
 
 
 def start(running: RunningVenue, stopped: Event, *, is_new: bool, as_json: bool) -> None:

@@ -87,7 +87,7 @@ class Up:
         return self.child(f"\0seriatim\0{COMMANDS[name]}")
 
     def events(self) -> list[dict[str, Any]]:
-        return [json.loads(line) for line in self.log.read_text().split("\n")[:-1] if line.startswith("{")]
+        return [json.loads(line) for line in self.log.read_text().split("\n")[:-1]]
 
     def freezes(self) -> list[tuple[str, str]]:
         """The component and the reason of each freeze so far."""

@@ -29,6 +29,13 @@ def test_writing_to_a_broken_pipe_does_not_raise():
             stream.flush()
 
 
+@pytest.mark.parametrize("text", ["\x1b[2J", "\x9b2J", "a\rb", "a\nb", "\x07", "\u202e"])
+def test_a_users_text_cannot_control_the_terminal(text: str):
+    line = text_line(datetime.now(UTC), "warning", text, {text: text, "list": [text]}, paint=plain)
+    assert line.isprintable()
+    assert line.count(ascii(text)[1:-1]) == 4
+
+
 LINES = [
     ("info", "node started", {"journal": "/a/b", "ingress": ["aeron:ipc"], "seq": 7}),
     ("warning", "a logon was denied", {"user": "two words", "key": b"\x00", "ratio": 0.5, "none": None}),

@@ -10,6 +10,7 @@ import pytest
 
 from seriatim._common.log import Log
 from seriatim.gateways.tenant_funds import STRANDED
+from seriatim.tools.output.components import exit_line
 from seriatim.venue.components import Component
 from seriatim.venue.log_relay import KINDS_MAX, PLAIN_FACTOR, TEXT_MAX, WARNINGS, WHOLE_LOG, FloodLimit, LogRelay
 from seriatim.venue.supervisor.process import SupervisedProcess
@@ -131,6 +132,11 @@ def test_whatever_a_service_prints_is_shown_as_text(shown: list[Record], text: s
     (relay := LogRelay("service", prints=True)).show_all()
     feed(relay, text)
     assert shown == [("info", text, {"component": "service"})]
+
+
+def test_an_exit_reason_cannot_control_the_terminal():
+    component = Component("copy", SupervisedProcess(["service"]), "", exit_reason="KeyError \x1b[2J")
+    assert exit_line(component) == r"copy: KeyError \x1b[2J"
 
 
 def test_a_number_that_json_lacks_is_shown_as_text(shown: list[Record]):

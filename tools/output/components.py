@@ -9,11 +9,15 @@ from rich.live import Live
 from rich.table import Table
 from rich.text import Text
 
+from seriatim._common.log import Log
 from seriatim.metrics._activity import Activity
+from seriatim.tools.output.labels import printable
 from seriatim.tools.output.tables import console, plain_table
 from seriatim.tools.top import rates
 from seriatim.venue.components import Component, warn
 from seriatim.venue.local_cluster import LeaderActivity
+
+log = Log("seriatim.up")
 
 POLL_S = 0.5
 IDLE_REFRESH_S = 2.0
@@ -26,6 +30,7 @@ def supervise(
     stopped: Callable[[float], bool],
     *,
     live_view: bool,
+    as_json: bool = False,
 ) -> None:
     """Keep the components running until `stopped(seconds)`, which waits up to that long, returns True."""
     with ExitStack() as stack:
@@ -36,7 +41,10 @@ def supervise(
                 view.update(components)
                 continue
             for component in exited:
-                warn(f"{component.name}: {component.exit_reason}")
+                if as_json:
+                    log.error("a process has exited", reason=component.exit_reason, component=component.name)
+                else:
+                    warn(exit_line(component))
 
 
 class LiveView:
@@ -61,11 +69,16 @@ class LiveView:
         self._live.update(Group(tables[0], *exit_reasons(components), tables[1]), refresh=True)
 
 
+def exit_line(component: Component) -> str:
+    """The name and the exit reason, which may quote a user's text."""
+    return printable(f"{component.name}: {component.exit_reason}")
+
+
 def exit_reasons(components: list[Component]) -> Iterator[Text]:
     """Yield the exit reason of each component that is not ready."""
     for component in components:
         if not component.supervised.is_ready:
-            yield Text(f"{component.name}: {component.exit_reason}", style="red", no_wrap=True, overflow="ellipsis")
+            yield Text(exit_line(component), style="red", no_wrap=True, overflow="ellipsis")
 
 
 def status_table(components: list[Component]) -> Table:

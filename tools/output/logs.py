@@ -11,6 +11,7 @@ from threading import Lock
 from typing import Any, TextIO
 
 from seriatim._common.log import Log
+from seriatim.tools.output.labels import printable
 
 READER_GONE = (errno.EPIPE, errno.EIO, errno.EBADF)
 """Errors that mean the reader is gone for good: a broken pipe or a closed terminal."""
@@ -81,16 +82,18 @@ def json_line(now: datetime, level: str, event: str, details: dict[str, Any]) ->
 def text_line(
     now: datetime, level: str, event: str, details: dict[str, Any], *, paint: Callable[[str, str], str]
 ) -> str:
-    """Format an event like structlog's ConsoleRenderer."""
+    """Format an event like structlog's ConsoleRenderer, but escape whatever a terminal would act on."""
     timestamp = paint(DIM, f"{now:%Y-%m-%d %H:%M:%S}")
-    head = [timestamp, f"[{paint(LEVELS[level] + BRIGHT, f'{level:9}')}]", paint(BRIGHT, event)]
-    pairs = [f"{paint(CYAN, name)}={paint(MAGENTA, bare_or_quoted(value))}" for name, value in details.items()]
+    head = [timestamp, f"[{paint(LEVELS[level] + BRIGHT, f'{level:9}')}]", paint(BRIGHT, printable(event))]
+    pairs = [
+        f"{paint(CYAN, printable(name))}={paint(MAGENTA, bare_or_quoted(value))}" for name, value in details.items()
+    ]
     return " ".join(head + pairs).rstrip(" ")
 
 
 def bare_or_quoted(value: Any) -> str:
     """A single word as it is; anything else as its `repr`."""
-    return value if isinstance(value, str) and not set(value) & set(" \t=\r\n\"'") else repr(value)
+    return value if isinstance(value, str) and value.isprintable() and not set(value) & set(" =\"'") else repr(value)
 
 
 def coloured(style: str, text: str) -> str:
