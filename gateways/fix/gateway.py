@@ -24,6 +24,7 @@ from typing import Self
 import numpy as np
 
 from seriatim._common.log import Log
+from seriatim._common.throttled_log import ThrottledLog
 from seriatim._core.fix import Request
 from seriatim._core.waiter import Waiter
 from seriatim._transport.discovery import Addresses, SharedAddresses, addresses_of
@@ -68,7 +69,7 @@ from seriatim.gateways.sockets import tls_pems
 from seriatim.gateways.waiting import POLL_INTERVAL_S, TICK_S, descriptors_of, wait_readable
 from seriatim.metrics.counters import Counts
 
-log = Log("seriatim.fix")
+log, throttled_log = Log("seriatim.fix"), ThrottledLog("seriatim.fix")
 
 BUSY_TIMEOUT_S = 0.001
 """Poll timeout while a recorder query is about to start."""
@@ -76,6 +77,7 @@ LOGON_STATUS_DELAY_S = 0.1
 """Delay before a logon appears in `gateway status`, so that a burst of logons needs only one write."""
 VENUE_REFUSES = "the venue refused the session: "
 LOGON_REFUSED = "the logon was refused: "
+EVICTED = "too many connections have not logged on"
 MARKET_RESTART_DELAY_S = 1.0
 LIST_TIMEOUT_S = 1.5
 """Time that a start or reload waits until the log has its clients, so that a command can name them afterwards."""
@@ -539,6 +541,8 @@ class FixGateway:
                 )
             elif reason.startswith(VENUE_REFUSES):
                 self._status.record(admitted.name, Entry(REFUSED, now(), admitted.logon.address, why=reason))
+        elif reason == EVICTED:
+            throttled_log.warning("a connection was dropped", address=peer_address, why=reason)
         elif peer_address:
             log.info("a connection has ended without a logon", address=peer_address, why=reason)
 

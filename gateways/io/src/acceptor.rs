@@ -1,10 +1,12 @@
 //! Accepts clients' connections, and polls their sockets for readiness.
 
 use crate::connection::Connection;
+use crate::strangers::Strangers;
 use crate::tls::{ServerTls, Tls};
 use mio::net::TcpListener;
 use mio::{Events, Interest, Poll, Token, Waker};
 use sequencer_io::error::{Code, Error};
+use std::io::ErrorKind;
 use std::net::SocketAddr;
 use std::ops::Range;
 use std::os::fd::{AsRawFd, RawFd};
@@ -19,8 +21,10 @@ const SOCKETS_PER_POLL: usize = 1_024;
 const FIRST_CLIENT: ClientId = 1_024;
 const WAKER: Token = Token(FIRST_CLIENT as usize - 1);
 const WATCHED: Token = Token(WAKER.0 - 1);
-/// Interval of `accept` while the process is out of file descriptors.
+/// Interval of `accept` while it fails, as when the process is out of file descriptors.
 const ACCEPT_RETRY: Duration = Duration::from_millis(50);
+/// Number of polls that a flood takes at least to replace all strangers, so that each is read before it is evicted.
+const POLLS_PER_TURNOVER: usize = 8;
 
 /// Ids of order entry clients.
 pub const ORDER_ENTRY_IDS: Range<ClientId> = FIRST_CLIENT..1 << 31;
@@ -45,8 +49,10 @@ pub struct Acceptor {
     tls: Option<Arc<ServerTls>>,
     ids: Range<ClientId>,
     next_id: ClientId,
-    /// True if `accept` ran out of file descriptors and must be retried.
-    is_out_of_descriptors: bool,
+    /// Set if `accept` must be repeated after this time, without a readiness event.
+    accept_delay: Option<Duration>,
+    strangers: Strangers,
+    evicted: Vec<ClientId>,
 }
 
 impl Acceptor {
@@ -64,7 +70,8 @@ impl Acceptor {
                 .map_err(|error| listen_error(&error))?;
         }
         let events = Events::with_capacity(SOCKETS_PER_POLL);
-        Ok(Self { poll, events, listeners, tls, next_id: ids.start, ids, is_out_of_descriptors: false })
+        let (accept_delay, strangers, evicted) = Default::default();
+        Ok(Self { poll, events, listeners, tls, next_id: ids.start, ids, accept_delay, strangers, evicted })
     }
 
     /// Returns the first listening port, or 0 if there is none.
@@ -89,6 +96,9 @@ impl Acceptor {
 
     /// Waits for an event for up to `timeout_ns`, rounded up to milliseconds. Appends ready connections to `ready` and
     /// new ones to `accepted`. Returns true if the [watched](Acceptor::watch) descriptor is readable.
+    ///
+    /// A new connection is a stranger until it is [trusted](Acceptor::trust), and may be
+    /// [evicted](Acceptor::take_evicted).
     pub fn poll(
         &mut self,
         timeout_ns: i64,
@@ -96,12 +106,12 @@ impl Acceptor {
         accepted: &mut Vec<AcceptedConnection>,
     ) -> Result<bool, Error> {
         let timeout = Duration::from_nanos(timeout_ns.max(0) as u64);
-        let timeout = if self.is_out_of_descriptors { timeout.min(ACCEPT_RETRY) } else { timeout };
+        let timeout = self.accept_delay.map_or(timeout, |delay| delay.min(timeout));
         match self.poll.poll(&mut self.events, Some(timeout)) {
-            Err(error) if error.kind() != std::io::ErrorKind::Interrupted => return Err(listen_error(&error)),
+            Err(error) if error.kind() != ErrorKind::Interrupted => return Err(listen_error(&error)),
             _ => {}
         }
-        let mut has_new_connections = std::mem::take(&mut self.is_out_of_descriptors);
+        let mut has_new_connections = self.accept_delay.take().is_some();
         let mut is_watched_readable = false;
         for token in self.events.iter().map(|event| event.token()) {
             match token {
@@ -112,18 +122,18 @@ impl Acceptor {
             }
         }
         if has_new_connections {
-            (0..self.listeners.len()).for_each(|index| self.accept_all(index, accepted));
+            (0..self.listeners.len()).for_each(|index| self.accept(index, accepted));
         }
         Ok(is_watched_readable)
     }
 
-    fn accept_all(&mut self, index: usize, accepted: &mut Vec<AcceptedConnection>) {
-        loop {
+    fn accept(&mut self, index: usize, accepted: &mut Vec<AcceptedConnection>) {
+        for _ in 0..self.strangers.capacity().div_ceil(POLLS_PER_TURNOVER) {
             let (mut socket, address) = match self.listeners[index].accept() {
                 Ok(peer) => peer,
-                Err(error) => {
-                    self.is_out_of_descriptors |=
-                        [libc::EMFILE, libc::ENFILE].map(Some).contains(&error.raw_os_error());
+                Err(error) if error.kind() == ErrorKind::WouldBlock => return,
+                Err(_) => {
+                    self.accept_delay.get_or_insert(ACCEPT_RETRY);
                     return;
                 }
             };
@@ -133,13 +143,26 @@ impl Acceptor {
             let tls = self.tls.as_ref().and_then(Tls::new);
             let interest = Interest::READABLE | Interest::WRITABLE;
             if self.poll.registry().register(&mut socket, Token(id as usize), interest).is_ok() {
-                accepted.push(AcceptedConnection { id, connection: Connection::new(socket, tls), address });
+                accepted.push(AcceptedConnection { id, connection: Connection::new(id, socket, tls), address });
+                self.evicted.extend(self.strangers.add(id.into(), address.ip()).map(|id| id as ClientId));
             }
         }
+        self.accept_delay = Some(Duration::ZERO);
+    }
+
+    /// Records that a client has authenticated.
+    pub fn trust(&mut self, id: ClientId) {
+        self.strangers.remove(id.into());
+    }
+
+    /// Returns the strangers that the caller must close, because there are too many.
+    pub fn take_evicted(&mut self) -> Vec<ClientId> {
+        std::mem::take(&mut self.evicted)
     }
 
     /// Stops polling a connection.
-    pub fn deregister(&self, connection: &mut Connection) {
+    pub fn deregister(&mut self, connection: &mut Connection) {
+        self.strangers.remove(connection.id.into());
         self.poll.registry().deregister(&mut connection.socket).ok();
     }
 }

@@ -1,6 +1,8 @@
 //! A client's non-blocking connection, plain or encrypted.
 
+use crate::acceptor::ClientId;
 use crate::tls::Tls;
+use crate::traffic::Traffic;
 use mio::net::TcpStream;
 use std::ffi::c_int;
 use std::io::{ErrorKind, Read, Write};
@@ -13,8 +15,12 @@ const INPUT_BYTES_MAX: usize = 256 * 1024;
 /// Size of one read.
 pub const READ_BYTES: usize = 16 * 1024;
 
+/// The start of the close reason after a TLS error.
+pub const TLS_ERROR: &str = "TLS: ";
+
 /// A socket and its buffered input.
 pub struct Connection {
+    pub(crate) id: ClientId,
     pub(crate) socket: TcpStream,
     tls: Option<Tls>,
     input: Vec<u8>,
@@ -35,8 +41,14 @@ impl Drop for Connection {
 }
 
 impl Connection {
-    pub(crate) fn new(socket: TcpStream, tls: Option<Tls>) -> Self {
-        Self { socket, tls, input: Vec::new(), consumed: 0, is_readable: true, is_writable: true, close_reason: None }
+    pub(crate) fn new(id: ClientId, socket: TcpStream, tls: Option<Tls>) -> Self {
+        let (is_readable, is_writable) = (true, true);
+        Self { id, socket, tls, input: Vec::new(), consumed: 0, is_readable, is_writable, close_reason: None }
+    }
+
+    /// Samples the kernel's counters.
+    pub fn traffic(&self) -> Traffic {
+        Traffic::of(self.socket.as_raw_fd())
     }
 
     /// Records a readiness event.
@@ -140,7 +152,7 @@ impl Connection {
         match error.kind() {
             ErrorKind::WouldBlock => {}
             ErrorKind::Interrupted => return true,
-            ErrorKind::InvalidData => self.close_reason = Some(format!("TLS: {error}").into()),
+            ErrorKind::InvalidData => self.close_reason = Some(format!("{TLS_ERROR}{error}").into()),
             _ => self.close_reason = Some(format!("the connection is lost: {error}").into()),
         }
         false

@@ -177,7 +177,7 @@ impl Environment for Simulated {
         self.random.next_u64()
     }
 
-    fn deregister(&self, socket: &mut GatewaySocket) {
+    fn deregister(&mut self, socket: &mut GatewaySocket) {
         socket.connection.borrow_mut().down.close(self.now_ns());
         self.machine.connections.borrow_mut().remove(&socket.id);
     }

@@ -21,7 +21,7 @@ pub trait Environment {
     /// Returns a key for a session's hash tables.
     fn secret(&mut self) -> Secret;
     /// Stops polling a connection that is about to be dropped.
-    fn deregister(&self, stream: &mut Self::Stream);
+    fn deregister(&mut self, stream: &mut Self::Stream);
     /// Gives the transport the venue's channels.
     fn set_channels(transport: &mut Self::Transport, channels: &Channels);
 }

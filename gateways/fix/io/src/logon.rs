@@ -9,6 +9,9 @@ use fix::wire::write::CompIds;
 /// The first bytes of a TLS handshake.
 const TLS_HANDSHAKE: [u8; 2] = [22, 3];
 
+/// The close reason of a connection that the acceptor has evicted.
+pub const EVICTED: &str = "too many connections have not logged on";
+
 /// A client's `Logon`, before authentication.
 pub struct ClientLogon {
     /// The CompIDs as they appear in the venue's messages.

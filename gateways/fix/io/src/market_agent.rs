@@ -4,6 +4,7 @@
 use crate::conductor::{
     Admission, ClientId, ConductorProxy, ConductorRequest, IDLE_TICK_NS, STOP_NS, STOPPING, TICK_NS,
 };
+use crate::logon::EVICTED;
 use crate::market_connection::MarketConnection;
 use crate::message_log::MessageLog;
 use fix::market::book_copy::CopyRequest;
@@ -150,6 +151,9 @@ impl MarketAgent {
         for peer in self.accepted.drain(..) {
             self.connections.insert(peer.id, MarketConnection::new(peer, now_ns));
         }
+        for client in self.acceptor.take_evicted() {
+            self.on_message(MarketMessage::Refuse { client, reason: EVICTED.into() }, now_ns);
+        }
         for connection in self.connections.values_mut() {
             if let Some(request) = connection.read(&mut self.buffer) {
                 self.requests.send(request);
@@ -175,6 +179,7 @@ impl MarketAgent {
                 (self.feed.instruments.minimums, self.feed.awaits_minimums) = (minimums, false);
             }
             MarketMessage::Admit { client, admission } => {
+                self.acceptor.trust(client);
                 if let Some(connection) = self.connections.get_mut(&client) {
                     connection.admit(&admission, &self.dictionaries, now_ns);
                 }

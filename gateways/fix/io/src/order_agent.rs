@@ -2,6 +2,7 @@
 
 use crate::conductor::{ConductorProxy, ConductorRequest, OrderMessage};
 use crate::environment::{ClientStream, Environment};
+use crate::logon::EVICTED;
 use crate::order_entry::OrderEntry;
 use crate::timing::PublishedLatencies;
 use crate::venue::VenueLink;
@@ -70,7 +71,7 @@ impl OrderAgent {
             }
             // A client that has sent something gets another turn. After a wait, that needs no new poll of the sockets.
             for _ in 0..if timeout_ns > 0 { 2 } else { 1 } {
-                if !self.entry.do_work(self.inbox.try_iter(), now_ns) {
+                if !self.do_work(now_ns) {
                     return Ok(());
                 }
                 if !self.entry.has_work() {
@@ -83,6 +84,22 @@ impl OrderAgent {
             }
             timeout_ns = self.prepare_to_wait(is_woken);
         }
+    }
+
+    /// Runs a duty cycle, and exchanges with the acceptor who is evicted and who is admitted. Returns false once the
+    /// gateway has stopped.
+    fn do_work(&mut self, now_ns: i64) -> bool {
+        let evicted = self.entry.environment().acceptor.take_evicted();
+        let refusals = evicted.into_iter().map(|client| OrderMessage::Refuse { client, reason: EVICTED.into() });
+        let mut admitted = Vec::new();
+        let messages = self.inbox.try_iter().inspect(|message| {
+            if let OrderMessage::LogOn { client, .. } = message {
+                admitted.push(*client);
+            }
+        });
+        let is_running = self.entry.do_work(refusals.chain(messages), now_ns);
+        admitted.into_iter().for_each(|client| self.entry.environment().acceptor.trust(client));
+        is_running
     }
 
     /// Asks the venue for a wake-up unless there is work, and returns how long the loop may wait.
@@ -134,7 +151,7 @@ impl Environment for System {
         secret()
     }
 
-    fn deregister(&self, stream: &mut Connection) {
+    fn deregister(&mut self, stream: &mut Connection) {
         self.acceptor.deregister(stream);
     }
 
