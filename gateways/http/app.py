@@ -3,13 +3,14 @@
 import asyncio
 import functools
 from collections.abc import Awaitable, Callable
+from http import HTTPMethod
 
 from fastapi import Depends, FastAPI, Request, Response
 from fastapi.exceptions import RequestValidationError
 from fastapi.middleware.cors import CORSMiddleware
 from pydantic.json_schema import models_json_schema
 from starlette.exceptions import HTTPException
-from starlette.routing import Route
+from starlette.routing import Match
 from starlette.types import ASGIApp
 
 from seriatim._common.log import Log
@@ -37,6 +38,8 @@ log = Log("seriatim.http")
 
 EMPTY_BODIES = (b"", b"{}", b"null")
 """Request bodies that count as empty. Some clients send one of these with every request."""
+EXPOSED_HEADERS = "Retry-After", "WWW-Authenticate", "Allow", "Date"
+"""The headers of the API that a browser would hide from a page of another origin."""
 DESCRIPTION = """
 Order entry, executions and market data of a venue. An order is on the venue's disk before its response is sent.
 
@@ -81,7 +84,14 @@ def make_app(
     app.add_exception_handler(SeriatimError, _on_venue_error)
     app.add_exception_handler(HTTPException, _on_no_route)
     if config.origins:
-        return CORSMiddleware(app, list(config.origins), allow_methods=["*"], allow_headers=["*"], max_age=3_600)
+        return CORSMiddleware(
+            app,
+            list(config.origins),
+            allow_methods=["*"],
+            allow_headers=["*"],
+            expose_headers=EXPOSED_HEADERS,
+            max_age=3_600,
+        )
     return app
 
 
@@ -158,10 +168,14 @@ async def _on_no_route(request: Request, error: Exception) -> Response:
     assert isinstance(error, HTTPException)
     response = await _on_http_error(request, HttpError(error.status_code, "no_such_request", str(error.detail)))
     if error.status_code == 405:
-        routes = (route for route in request.app.router.routes if isinstance(route, Route))
-        methods = (route.methods or () for route in routes if route.path_regex.match(request.url.path))
-        response.headers["Allow"] = ", ".join(sorted(set().union(*methods)))
+        response.headers["Allow"] = ", ".join(method for method in sorted(HTTPMethod) if _allows(request, method))
     return response
+
+
+def _allows(request: Request, method: str) -> bool:
+    """Return True if a route has this method for the request's path. The connection serves HEAD as GET."""
+    scope = {"type": "http", "path": request.scope["path"], "method": "GET" if method == "HEAD" else method}
+    return any(route.matches(scope)[0] is Match.FULL for route in request.app.router.routes)
 
 
 async def _on_venue_error(request: Request, error: Exception) -> Response:

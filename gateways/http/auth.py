@@ -130,11 +130,18 @@ class Authenticator:
                 return caller.owner
         raise HttpError(404, "unknown_key", f"this gateway has no API key with the name {name!r}")
 
-    def authorize_key(self, secret: str, scope: Scope | None) -> KeyHolder:
+    def authorize_key(self, connection: HTTPConnection, secret: str, scope: Scope | None) -> KeyHolder:
         """Authorize a key that was not sent in a header. Raises HttpError."""
-        return _admit(self._holder_of_key(secret), scope)
+        caller = self._holder_of_key(secret)
+        connection.state.exchange.trust()
+        return _admit(caller, scope)
 
     def _authenticate(self, connection: HTTPConnection) -> KeyHolder:
+        caller = self._holder_of_header(connection)
+        connection.state.exchange.trust()
+        return caller
+
+    def _holder_of_header(self, connection: HTTPConnection) -> KeyHolder:
         value = header(connection.scope["headers"], b"authorization") or b""
         if (caller := self._by_header.get(value)) is not None:
             return caller

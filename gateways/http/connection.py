@@ -1,12 +1,17 @@
 """Client connections. The event loop passes their input to the native dispatcher, which parses it and serves orders.
-For any other request it calls the methods `on_…` here, which run the ASGI application.
+For any other request it calls the methods `on_…` here, which run the ASGI application. The dispatcher also
+keeps all timeouts, and decides when a connection ends.
 """
 
 import asyncio
 import select
+import socket
+import ssl
+import struct
 import time
 import traceback
 from collections.abc import Callable, Coroutine
+from contextlib import suppress
 from functools import partial
 from typing import Any, cast
 from urllib.parse import unquote
@@ -17,118 +22,115 @@ from seriatim._common.log import Log
 from seriatim._core.http_server import Dispatcher
 from seriatim.gateways.http.auth import Headers
 from seriatim.gateways.http.exchanges import Exchange, HttpExchange, SocketExchange
-from seriatim.gateways.http.relay import RELAY_PATH, relay
+from seriatim.gateways.http.relay import RELAY_PATH, Relay
 
 log = Log("seriatim.http")
 
-SHUTDOWN_TIMEOUT_S, SHUTDOWN_CHECK_S = 5.0, 0.01
-"""Time that the gateway waits at shutdown for requests in progress, and the interval of its checks."""
-LINGER_S = 0.5
-"""Time that it then waits for TLS clients to confirm the close. An idle one does not read, and so never does."""
+NO_TIMEOUT_S = 1e9
+"""Disables the event loop's own timeouts for TLS."""
+RESET_ON_CLOSE = socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0)
 
 
 class Connections:
     """The open connections, and what they share. `market` is the address to which market data clients are relayed."""
 
-    def __init__(self, app: ASGIApp, dispatcher: Dispatcher, silence_s: float, market: tuple[str, int] | None) -> None:
-        self.app, self.dispatcher, self.silence_s, self.market = app, dispatcher, silence_s, market
-        self.transports: set[asyncio.Transport] = set()
-        self._tasks: set[asyncio.Task[None]] = set()
+    def __init__(self, app: ASGIApp, dispatcher: Dispatcher, market: tuple[str, int] | None) -> None:
+        self.app, self.dispatcher, self.market = app, dispatcher, market
+        self.open: set[Connection] = set()
+        self.tasks: set[asyncio.Task[None]] = set()
 
     def start(self, job: Coroutine[Any, Any, None]) -> None:
         """Run a job for which a shutdown waits."""
-        self._tasks.add(task := asyncio.create_task(job))
-        task.add_done_callback(self._tasks.discard)
-
-    async def shut_down(self) -> None:
-        """Close the connections, each after its request in progress."""
-        self.dispatcher.shut_down()
-        if await _wait_until(lambda: not self._tasks and all(map(_is_done, self.transports)), SHUTDOWN_TIMEOUT_S):
-            await _wait_until(lambda: not self.transports, LINGER_S)
-        else:
-            log.warning("the shutdown has cut off requests in progress", connections=len(self.transports))
-        for transport in list(self.transports):
-            transport.abort()
-        for task in self._tasks:
-            task.cancel()
-
-
-def _is_done(transport: asyncio.Transport) -> bool:
-    return transport.is_closing() and not transport.get_write_buffer_size()
-
-
-async def _wait_until(condition: Callable[[], bool], timeout_s: float) -> bool:
-    for _ in range(round(timeout_s / SHUTDOWN_CHECK_S)):
-        if condition():
-            return True
-        await asyncio.sleep(SHUTDOWN_CHECK_S)
-    return False
+        self.tasks.add(task := asyncio.create_task(job))
+        task.add_done_callback(self.tasks.discard)
 
 
 class Connection(asyncio.Protocol):
-    """One client of the main port."""
+    """One client of the main port, from the moment that its socket is accepted."""
 
-    def __init__(self, shared: Connections) -> None:
-        self._shared, self._dispatcher = shared, shared.dispatcher
-        self._id = self._dispatcher.new_client_id()
+    def __init__(self, shared: Connections, accepted: socket.socket, address: tuple[str, int]) -> None:
+        self._shared, self._dispatcher, self._socket = shared, shared.dispatcher, accepted
+        self._addresses = {"client": address, "server": accepted.getsockname()[:2]}
+        self._id = self._dispatcher.add_client(self, accepted.fileno(), *address)
         self.data_received = partial(self._dispatcher.receive, self._id)  # uvloop looks it up before `connection_made`
+        self._transport: asyncio.Transport | None = None
+        """None until the TLS handshake is complete."""
         self._exchange: Exchange | None = None
         """The request or WebSocket that the application is serving."""
+        self._relay: Relay | None = None
         self._writable = asyncio.Event()
-        self._idle_timer: asyncio.TimerHandle | None = None
+        self._is_encrypted = self._is_closed = self._has_input_ended = False
+        shared.open.add(self)
+
+    async def open(self, tls: ssl.SSLContext | None) -> None:
+        """Pass the socket to the event loop, which performs any TLS handshake."""
+        self._is_encrypted, timeout_s = tls is not None, tls and NO_TIMEOUT_S
+        try:
+            await asyncio.get_running_loop().connect_accepted_socket(
+                lambda: self, self._socket, ssl=tls, ssl_handshake_timeout=timeout_s, ssl_shutdown_timeout=timeout_s
+            )
+        except OSError as error:
+            if isinstance(error, ssl.SSLError):
+                self._dispatcher.report(self._id, f"tls_failed: {error}")
+        finally:
+            if self._transport is None:
+                self.connection_lost(None)
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """Register with the dispatcher, and start the idle timeout."""
+        """Give the dispatcher the transport."""
         self._transport = cast("asyncio.Transport", transport)
-        self._is_encrypted = transport.get_extra_info("sslcontext") is not None
-        self._addresses = {
-            role: (address := transport.get_extra_info(name)) and address[:2]
-            for role, name in (("client", "peername"), ("server", "sockname"))
-        }
-        self._shared.transports.add(self._transport)
-        self._dispatcher.add_client(self._id, self, self._transport.write, transport.is_closing)
+        self._dispatcher.set_transport(self._id, self._transport.write, transport.is_closing)
         self._writable.set()
-        self._check_idle_timeout()
+        if self._is_closed:
+            self._transport.abort()
 
     def connection_lost(self, exc: Exception | None) -> None:  # noqa: ARG002 - every cause has the same effect
         """End the exchange in progress."""
-        if self._idle_timer is None:  # the TLS handshake has failed
-            return
-        self._idle_timer.cancel()
-        self._shared.transports.discard(self._transport)
+        self._shared.open.discard(self)
         self._dispatcher.disconnect(self._id, self._exchange is None)
-        self._writable.set()
-        if self._exchange is not None:
-            self._exchange.on_disconnect()
+        self._stop_serving()
 
     def eof_received(self) -> bool:
         """Keep a half-closed connection open for its responses, which asyncio supports only without TLS."""
+        self._has_input_ended = True
         self._dispatcher.end_input(self._id)
-        return not self._is_encrypted
+        return not (self._is_encrypted or self._is_closed)
 
     def pause_writing(self) -> None:
         """Stop serving a client that does not read."""
-        self._writable.clear()
-        self._dispatcher.pause_writing(self._id, True)
+        self._pause_writing(True)
 
     def resume_writing(self) -> None:
         """Serve it again."""
-        self._writable.set()
-        self._dispatcher.pause_writing(self._id, False)
+        self._pause_writing(False)
+
+    def _pause_writing(self, is_paused: bool) -> None:
+        (self._writable.clear if is_paused and not self._is_closed else self._writable.set)()
+        self._dispatcher.pause_writing(self._id, is_paused)
+        if self._relay is not None:
+            self._relay.pause_reading(is_paused)
+
+    @property
+    def has_buffered_output(self) -> bool:
+        """True if the event loop has output that the kernel has not."""
+        return self._transport is not None and self._transport.get_write_buffer_size() > 0
+
+    def drop_if_untrusted(self, refuses: Callable[[ssl.SSLObject], bool]) -> None:
+        """End the connection at once if the client's certificate is refused."""
+        transport = self._transport
+        if transport is not None and not transport.is_closing() and refuses(transport.get_extra_info("ssl_object")):
+            self._dispatcher.report(self._id, "tls_failed: its certificate is no longer trusted")
+            self.on_abort(False)
 
     def on_request(self, request: tuple[bytes, bytes, str, Headers, bool, bool]) -> None:
         """Start the application."""
         method, target, version, headers, is_websocket, is_counted = request
         path, query = split_target(target)
-        if is_websocket and self._idle_timer is not None:
-            self._idle_timer.cancel()  # a WebSocket has its own timeouts
         if is_websocket and path == RELAY_PATH.encode() and self._shared.market is not None:
-            self._shared.transports.discard(self._transport)
-            self.on_pause(True)
-            self._shared.start(relay(self._transport, self._dispatcher.detach(self._id), self._shared.market))
+            self._start_relay(self._shared.market)
             return
         kind = SocketExchange if is_websocket else HttpExchange
-        self._exchange = exchange = kind(self._dispatcher, self._id, self._transport, self._writable)
+        self._exchange = exchange = kind(self._dispatcher, self._id, self._writable)
         scope = {
             "type": "websocket" if is_websocket else "http",
             "asgi": {"version": "3.0", "spec_version": "2.3"},
@@ -143,13 +145,20 @@ class Connection(asyncio.Protocol):
             "state": {"has_hung_up": self._has_hung_up, "is_counted": is_counted, "exchange": exchange},
             **self._addresses,
         }
-        if self._transport not in self._shared.transports:
+        if self._is_closed:
             exchange.on_disconnect()
         self._shared.start(self._serve(scope, exchange))
 
+    def _start_relay(self, market: tuple[str, int]) -> None:
+        if self._transport is not None and not self._is_closed:
+            self._relay = Relay(self._dispatcher, self._id, self._transport)
+            self._shared.start(self._relay.connect(market))
+
     def on_body(self, part: bytes, has_more: bool) -> None:
-        """Pass on a part of the request's body."""
-        if isinstance(self._exchange, HttpExchange):
+        """Pass on a part of the request's body, or of a relayed connection's input."""
+        if self._relay is not None:
+            self._relay.forward(part)
+        elif isinstance(self._exchange, HttpExchange):
             self._exchange.add_body(part, has_more)
 
     def on_message(self, text: str | None, age_ns: int) -> None:
@@ -167,13 +176,37 @@ class Connection(asyncio.Protocol):
 
     def on_pause(self, is_paused: bool) -> None:
         """Pause or resume reading."""
-        if not self._transport.is_closing():
+        if self._transport is not None and not self._transport.is_closing():
             (self._transport.pause_reading if is_paused else self._transport.resume_reading)()
 
     def on_close(self) -> None:
-        """Close the connection, once its output is written."""
-        self._transport.close()
+        """End the output once it is written, and read on until the client closes. A TLS transport's close does both."""
+        self._stop_serving()
+        if self._transport is None:
+            self.on_abort(False)
+        elif self._is_encrypted or self._has_input_ended:
+            self._transport.close()
+        elif not self._transport.is_closing():
+            self._transport.write_eof()
+
+    def on_abort(self, resets: bool) -> None:
+        """Close the socket now. A reset also discards the output that the kernel has."""
+        self._stop_serving()
+        with suppress(OSError):  # it may be closed already
+            if resets:
+                self._socket.setsockopt(*RESET_ON_CLOSE)
+            if self._transport is None:
+                self._socket.shutdown(socket.SHUT_RDWR)  # the handshake fails, and the event loop closes the socket
+        if self._transport is not None:
+            self._transport.abort()
+
+    def _stop_serving(self) -> None:
+        self._is_closed = True
         self._writable.set()
+        if self._exchange is not None:
+            self._exchange.on_disconnect()
+        if self._relay is not None:
+            self._relay.close()
 
     def _post(self, **message: object) -> None:
         if self._exchange is not None:
@@ -188,32 +221,15 @@ class Connection(asyncio.Protocol):
             exchange.finish()
             if self._exchange is exchange:
                 self._exchange = None
-                if self._transport not in self._shared.transports:
+                if self not in self._shared.open:
                     self._dispatcher.disconnect(self._id, True)
-
-    def _check_idle_timeout(self) -> None:
-        """Close a connection that has been idle for `silence-s`, or whose request has been incomplete for that long."""
-        remaining_s = self._shared.silence_s - self._dispatcher.silent_s(self._id)
-        if remaining_s > 0 or self._idle_timer is None:
-            self._idle_timer = asyncio.get_running_loop().call_later(remaining_s, self._check_idle_timeout)
-        else:
-            self._transport.close()
-            self._abort_if_stalled(None)
-
-    def _abort_if_stalled(self, last_unsent_bytes: int | None) -> None:
-        """A closing transport waits without a limit for its client to read the rest."""
-        if (unsent_bytes := self._transport.get_write_buffer_size()) == last_unsent_bytes:
-            self._transport.abort()
-        else:
-            loop = asyncio.get_running_loop()
-            self._idle_timer = loop.call_later(self._shared.silence_s, self._abort_if_stalled, unsent_bytes)
 
     def _has_hung_up(self) -> bool:
         """Return True if the client has closed the connection, even if the event loop has not read that far."""
-        if self._transport.is_closing():
+        if self._is_closed or self._transport is None or self._transport.is_closing():
             return True
         poller = select.poll()
-        poller.register(self._transport.get_extra_info("socket").fileno(), select.POLLRDHUP)
+        poller.register(self._socket, select.POLLRDHUP)
         return bool(poller.poll(0))
 
 

@@ -8,30 +8,30 @@ from starlette.types import Message
 from seriatim._core.http_server import BODY_BYTES_MAX, Dispatcher
 
 PING_S = 20.0
-"""The default interval between pings, which is also the time allowed for a pong."""
-CLOSE_TIMEOUT_S = 10.0
-"""Time that a client has to read the rest of a WebSocket, and to confirm its end."""
+"""The default silence after which a client is pinged. It is dropped after twice this time."""
 NORMAL_CLOSURE, INTERNAL_ERROR = 1000, 1011
 
 
 class Exchange(ABC):
     """Base class of a request and a WebSocket. `client` is the connection's id in the dispatcher."""
 
-    def __init__(
-        self, dispatcher: Dispatcher, client: int, transport: asyncio.Transport, writable: asyncio.Event
-    ) -> None:
-        self._dispatcher, self.client, self._transport, self._writable = dispatcher, client, transport, writable
+    def __init__(self, dispatcher: Dispatcher, client: int, writable: asyncio.Event) -> None:
+        self._dispatcher, self.client, self._writable = dispatcher, client, writable
         self.inbox: asyncio.Queue[Message] = asyncio.Queue()
-        self._has_responded = False
+        self._has_responded = self._is_disconnected = False
         self._response: list[Message] = []
 
     @abstractmethod
     async def receive(self) -> Message:
         """Wait for the client's next message."""
 
-    @abstractmethod
     def on_disconnect(self) -> None:
-        """Handle the end of the connection."""
+        """Handle the end of the connection. The dispatcher reports a WebSocket's after its remaining messages."""
+        self._is_disconnected = True
+
+    def trust(self) -> None:
+        """Record that the client has shown a valid key, so that its connection is never evicted."""
+        self._dispatcher.trust(self.client)
 
     async def send(self, message: Message) -> None:
         """Collect an HTTP response, and write it once it is complete. No route streams one."""
@@ -54,7 +54,6 @@ class HttpExchange(Exchange):
     """A request and its response."""
 
     _body_bytes = 0
-    _is_disconnected = False
     _last_part: Message
 
     def add_body(self, part: bytes, has_more: bool) -> None:
@@ -77,7 +76,7 @@ class HttpExchange(Exchange):
 
     def on_disconnect(self) -> None:
         """End a wait for the body."""
-        self._is_disconnected = True
+        super().on_disconnect()
         self.add_body(b"", False)
 
 
@@ -85,13 +84,11 @@ class SocketExchange(Exchange):
     """A WebSocket. A route may change `ping_s` before it accepts."""
 
     ping_s = PING_S
-    _ping_timer: asyncio.TimerHandle | None = None
-    """Set once the WebSocket is accepted."""
-    _is_disconnected = False
+    _is_accepted = False
 
     async def receive(self) -> Message:
         """Wait for a message that the dispatcher does not handle itself. It handles none outside this call."""
-        if self._ping_timer is None:
+        if not self._is_accepted:
             return {"type": "websocket.connect"}
         self._dispatcher.set_receiving(self.client, self.inbox.empty())
         try:
@@ -104,38 +101,22 @@ class SocketExchange(Exchange):
         """Accept, refuse, write or close. A write waits for a slow client, and raises OSError once it has left."""
         match message["type"]:
             case "websocket.accept":
-                self._has_responded = True
-                self._dispatcher.upgrade(self.client)
-                self._schedule_ping()
+                self._has_responded = self._is_accepted = True
+                self._dispatcher.upgrade(self.client, self.ping_s)
             case "websocket.send":
                 await self._writable.wait()
-                if self._transport.is_closing():
+                if self._is_disconnected:
                     raise ConnectionResetError("the client has disconnected")
                 self._dispatcher.send_text(self.client, message["text"])
                 await asyncio.sleep(0)  # the dispatcher writes it, and so may pause the next
-            case "websocket.close" if self._ping_timer is None:
+            case "websocket.close" if not self._is_accepted:
                 self._respond(403, [], b"")
             case "websocket.close":
                 self._dispatcher.send_close(self.client, message.get("code", NORMAL_CLOSURE), message.get("reason", ""))
             case _:
                 await super().send(message)
 
-    def on_disconnect(self) -> None:
-        """Note it. The dispatcher reports the end after the remaining messages."""
-        self._is_disconnected = True
-
     def finish(self) -> None:
         """Close the WebSocket, unless the application has done so."""
         super().finish()
-        if self._ping_timer is not None:
-            self._ping_timer.cancel()
-        if not self._is_disconnected:
-            self._dispatcher.send_close(self.client, INTERNAL_ERROR, "")
-            asyncio.get_running_loop().call_later(CLOSE_TIMEOUT_S, self._transport.abort)
-
-    def _schedule_ping(self) -> None:
-        self._ping_timer = asyncio.get_running_loop().call_later(self.ping_s, self._ping)
-
-    def _ping(self) -> None:
-        self._dispatcher.ping(self.client)
-        self._schedule_ping()
+        self._dispatcher.send_close(self.client, INTERNAL_ERROR, "")

@@ -38,7 +38,6 @@ QUERY_RETRY_S = 0.02
 FEED_PAUSE_S = 0.01
 """Pause between two reads of the feed. Updates are conflated, and each read takes the GIL from order entry."""
 RESTART_PAUSE_S = 1.0
-LOG_INTERVAL_S = 1.0
 QUERY_THREADS = 2
 """Number of query threads. The event loop's default executor is reserved for orders."""
 
@@ -53,7 +52,7 @@ class MarketDataServer:
         self._config = config
         self.address: tuple[str, int] | None = None
         """The address of the WebSocket."""
-        self._has_had_books, self._is_stopping, self._slow_consumers, self._next_log_at = False, False, 0, 0.0
+        self._has_had_books = self._is_stopping = False
 
     def __enter__(self) -> Self:
         config = self._config
@@ -134,11 +133,11 @@ class MarketDataServer:
 
     def subscriber_counts(self) -> tuple[int, int]:
         """Return the number of subscribers, and the number disconnected as slow consumers."""
-        clients, slow = self._gateway.subscriber_counts()
-        if slow > self._slow_consumers and time.monotonic() >= self._next_log_at:
-            log.info("slow market data clients disconnected", clients=slow - self._slow_consumers)
-            self._slow_consumers, self._next_log_at = slow, time.monotonic() + LOG_INTERVAL_S
-        return clients, slow
+        return self._gateway.subscriber_counts()
+
+    def take_drops(self) -> list[tuple[int, str, str]]:
+        """Like `Dispatcher.take_drops`."""
+        return self._gateway.take_drops()
 
     async def query(self, symbol: str, query: MarketQuery, *, needs_history: bool = False) -> bytes:
         """Return the JSON response. Raises HttpError."""

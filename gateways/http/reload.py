@@ -9,6 +9,7 @@ from seriatim.cluster.settings.gateways.view import GatewayView
 from seriatim.gateways.credentials.follower import CredentialFollower
 from seriatim.gateways.http.auth import Authenticator
 from seriatim.gateways.http.cluster_keys import effective_keys, key_values
+from seriatim.gateways.http.connection import Connections
 from seriatim.gateways.http.market_data import MarketDataServer
 from seriatim.gateways.http.settings import RELOADABLE, HttpConfig
 from seriatim.gateways.http.venue_link import VenueLink
@@ -19,19 +20,19 @@ RELEASE_TIMEOUT_S = 1.5
 
 
 class GatewayReload:
-    """Applies reloaded settings. `transports` are the open connections. Raises ConfigError."""
+    """Applies reloaded settings. Raises ConfigError."""
 
     def __init__(
         self,
         config: HttpConfig,
-        transports: set[asyncio.Transport],
+        connections: Connections,
         auth: Authenticator,
         venue: VenueLink,
         market_data: MarketDataServer,
         *,
         follower: CredentialFollower,
     ) -> None:
-        self._config, self._transports, self._auth = config, transports, auth
+        self._config, self._connections, self._auth = config, connections, auth
         self._venue, self._market_data = venue, market_data
         self.tls_context = SwitchingContext(ssl.PROTOCOL_TLS_SERVER)
         if config.tls is not None:
@@ -96,6 +97,5 @@ class GatewayReload:
         self._start_confirming()
         if tls is not None:
             self.tls_context.switch_to(tls)
-            for transport in list(self._transports):
-                if not transport.is_closing() and self.tls_context.refuses(transport.get_extra_info("ssl_object")):
-                    transport.abort()
+            for connection in self._connections.open:
+                connection.drop_if_untrusted(self.tls_context.refuses)

@@ -4,10 +4,7 @@ import asyncio
 import functools
 import gc
 import socket
-import ssl
 from collections.abc import Awaitable, Callable
-from contextlib import closing
-from email.utils import formatdate
 from pathlib import Path
 
 import uvloop
@@ -17,11 +14,12 @@ from seriatim._transport.discovery import await_addresses
 from seriatim.errors import NoAnswer
 from seriatim.gateways.async_waiting import run_until
 from seriatim.gateways.credentials.follower import CredentialFollower
+from seriatim.gateways.http.acceptor import Acceptor
 from seriatim.gateways.http.app import make_app
 from seriatim.gateways.http.auth import Authenticator
 from seriatim.gateways.http.body import BodyReader
 from seriatim.gateways.http.cluster_keys import effective_keys, key_values
-from seriatim.gateways.http.connection import Connection, Connections
+from seriatim.gateways.http.connection import Connections
 from seriatim.gateways.http.key_directory import KeyDirectory
 from seriatim.gateways.http.market_data import MarketDataServer
 from seriatim.gateways.http.metrics import RequestMetrics
@@ -29,7 +27,7 @@ from seriatim.gateways.http.reload import GatewayReload
 from seriatim.gateways.http.session_reader import SessionReader
 from seriatim.gateways.http.settings import HttpConfig
 from seriatim.gateways.http.venue_link import VenueLink
-from seriatim.gateways.settings import BACKLOG, address_of, open_listening_socket
+from seriatim.gateways.settings import address_of, open_listening_socket
 from seriatim.metrics.counters import Counts
 
 log = Log("seriatim.http")
@@ -90,16 +88,9 @@ async def _run_startup_step(step: Callable[[], Awaitable[None]], ended: Callable
     return False
 
 
-async def _listen(listener: socket.socket, connections: Connections, tls: ssl.SSLContext | None) -> asyncio.Server:
-    timeout_s = None if tls is None else connections.silence_s
-    return await asyncio.get_running_loop().create_server(
-        functools.partial(Connection, connections),
-        sock=listener,
-        backlog=BACKLOG,
-        ssl=tls,
-        ssl_handshake_timeout=timeout_s,
-        ssl_shutdown_timeout=timeout_s,
-    )
+def _log_drops(port: str, drops: list[tuple[int, str, str]]) -> None:
+    for count, reason, address in drops:
+        log.info("connections dropped", port=port, why=reason, count=count, address=address)
 
 
 async def _serve(
@@ -115,7 +106,8 @@ async def _serve(
     on_keys: Callable[[KeyDirectory], None],
 ) -> None:
     async def tick() -> None:
-        venue.dispatcher.tick(formatdate(usegmt=True))
+        _log_drops("main", venue.dispatcher.take_drops())
+        _log_drops("market", market_data.take_drops())
         metrics.collect()
         bodies.cancel_timed_out()
         counts["subscribers"], counts["subscribers let go"] = market_data.subscriber_counts()
@@ -139,9 +131,10 @@ async def _serve(
         auth = Authenticator(venue.directory.keys, venue.customer_keys)
         app = make_app(config, venue, bodies, market_data, auth, reader=reader)
         metrics = RequestMetrics(app, counts, venue.dispatcher)
-        connections = Connections(metrics, venue.dispatcher, config.silence_s, None if tls else market_data.address)
+        venue.dispatcher.set_silence(config.silence_s)
+        connections = Connections(metrics, venue.dispatcher, None if tls else market_data.address)
         on_keys(venue.directory)
-        reload = GatewayReload(config, connections.transports, auth, venue, market_data, follower=follower)
+        reload = GatewayReload(config, connections, auth, venue, market_data, follower=follower)
         on_reloadable(reload.apply)
         host, port = address_of(config.listen)[0], listener.getsockname()[1]  # a certificate may name no IP address
         address = f"{'http' if tls is None else 'https'}://{f'[{host}]' if ':' in host else host}:{port}"
@@ -149,10 +142,8 @@ async def _serve(
         log.info("gateway started", address=address, market_data=market, venue=" ".join(config.venue.ingress_channels))
         gc.freeze()  # scanning all imported objects would stall orders for 20 ms or more
         on_start({"address": address, "market_data": market})
-        venue.dispatcher.tick(formatdate(usegmt=True))
-        with closing(await _listen(listener, connections, reload.tls_context if tls else None)):
+        async with Acceptor(listener, connections, reload.tls_context if tls else None):
             await run_until(ended, tick, may_block=True)  # a reload waits for the cluster
-        await connections.shut_down()
     finally:
         follower.on_change = None
         await reader.close()

@@ -67,7 +67,8 @@ class HttpConfig:
         them from its cluster file.
     market_per_second: The default conflation rate: maximum messages per second for each instrument.
     listen_beyond_loopback: Allow addresses other than loopback. Requires `tls`.
-    silence_s: A connection is closed if it is idle for this long, or takes this long to send a request.
+    silence_s: A connection is closed if it is idle for this long, takes this long to send a request, or reads none of
+        its responses for this long.
     tls: Certificate and key. Without them the gateway uses plain HTTP.
     origins: The origins, such as `https://app.example`, whose web pages may use the gateway (CORS).
     outage_timeout_s: How long requests wait for an unreachable venue. Then they are refused and order streams are

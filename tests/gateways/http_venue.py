@@ -1,6 +1,7 @@
 """A venue with an HTTP gateway, and an HTTP client for tests."""
 
 import json
+import re
 import ssl
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
@@ -12,6 +13,7 @@ from typing import Any
 
 from seriatim.engine import LOGIC_VERSION
 from seriatim.gateways.http.keys import hash_of
+from seriatim.venue.supervisor.process import SupervisedProcess
 from tests.gateways.deployment import Deployment, deployed
 
 KEYS = {
@@ -67,6 +69,12 @@ class HttpClient:
         options = {name: fields.pop(name) for name in ("who", "headers") if name in fields}
         body = {"instrument": "OAK", "side": side, "quantity": quantity, "price": price, **fields}
         return self.request("POST", "/orders", body, **options)
+
+
+def drops(gateway: SupervisedProcess, port: str, why: str) -> list[dict[str, Any]]:
+    """Return the log's records of dropped connections whose reason starts with this pattern."""
+    records = [json.loads(line) for line in list(gateway.log) if '"connections dropped"' in line]
+    return [record for record in records if record["port"] == port and re.match(why, record["why"])]
 
 
 def write_http_config(folder: Path, extra: str = "") -> Path:

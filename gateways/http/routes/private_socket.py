@@ -19,7 +19,7 @@ from seriatim.gateways.http.venue_link import VenueLink
 
 KEY_TIMEOUT_S = 10.0
 PING_S = 5.0
-"""With cancel-on-disconnect: the interval between pings, and the time allowed for a pong."""
+"""With cancel-on-disconnect: the silence after which a client is pinged. It is dropped after twice this time."""
 HANG_UP_CHECK_S = 0.5
 POLICY_VIOLATION, TRY_AGAIN_LATER = 1008, 1013
 """WebSocket close codes."""
@@ -66,7 +66,7 @@ async def authorize(socket: WebSocket, auth: Authenticator, scope: Scope, *param
     except (TimeoutError, ValueError, KeyError, TypeError, RecursionError):
         raise HttpError(401, "no_key", "the first message must contain the key") from None
     await auth.look_up(secret, must_be_current=True)
-    caller = auth.authorize_key(secret, scope)
+    caller = auth.authorize_key(socket, secret, scope)
     if len(first_message) > 1:
         raise HttpError(422, "invalid_request", "the first message must contain only the key")
     return caller

@@ -12,7 +12,7 @@ pub const BODY_BYTES_MAX: usize = 1_048_576;
 /// Unanswered messages at which an order entry WebSocket pauses. Their responses take about 100 MB at most.
 pub const MESSAGES_IN_FLIGHT_MAX: usize = 256;
 
-/// Messages that are read while a WebSocket pauses, so that its pongs arrive, and one instrument lookup serves all.
+/// Messages that are read while a WebSocket pauses, so that one instrument lookup serves all.
 pub const READ_AHEAD_MESSAGES_MAX: usize = 10_000;
 
 /// Maximum orders in one list. Parsing that many and writing the response delays other clients by a few milliseconds.

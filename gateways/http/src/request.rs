@@ -55,7 +55,14 @@ impl Head {
         self.headers.iter().for_each(|[name, _]| self.bytes[name.clone()].make_ascii_lowercase());
         self.is_persistent = self.is_http_1_1 && !self.has_token("connection", "close") && !self.is_websocket();
         *input = rest;
-        self.body_decoder().ok_or(RequestError::Malformed).map(Some)
+        self.body_decoder().filter(|_| self.has_valid_host()).ok_or(RequestError::Malformed).map(Some)
+    }
+
+    /// Returns true for one `Host` with the characters of a host and a port. HTTP/1.0 may omit it (RFC 9112, 3.2).
+    fn has_valid_host(&self) -> bool {
+        let is_allowed = |byte: &u8| byte.is_ascii_alphanumeric() || b".:-_[]~%!$&'()*+,;=".contains(byte);
+        let mut hosts = self.values("host");
+        hosts.next().map_or(!self.is_http_1_1, |host| host.iter().all(is_allowed)) && hosts.next().is_none()
     }
 
     fn body_decoder(&self) -> Option<BodyDecoder> {

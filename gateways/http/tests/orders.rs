@@ -334,7 +334,7 @@ proptest! {
             true => format!("Transfer-Encoding: chunked\r\n\r\n3d;x\r\n{order}\r\n0\r\nX: y\r\n\r\n"),
             false => format!("Content-Length: 61\r\n\r\n{order}"),
         };
-        let mut data = format!("POST /orders HTTP/1.1\r\nAuthorization: Bearer k\r\n{rest}").into_bytes();
+        let mut data = format!("POST /orders HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer k\r\n{rest}").into_bytes();
         let listings = TradingFixture::new().listings;
         prop_assert_eq!(order_body(&data, fragment_bytes), Some(order.into()));
         for (index, byte) in changes {

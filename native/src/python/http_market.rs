@@ -11,6 +11,7 @@ use gateways_io::acceptor::{Acceptor, MARKET_DATA_IDS};
 use gateways_io::tls::{Pems, ServerTls};
 use http_io::ClientPolicy;
 use http_io::agent::{AgentShared, WebSocketAgent};
+use http_io::drops::DropSummary;
 use http_io::public_clients::PublicLimits;
 use load::websocket::{WebSocketLoad, WebSocketTotals};
 use marketdata::HistorySnapshot;
@@ -142,6 +143,10 @@ impl MarketGateway {
 
     fn subscriber_counts(&self) -> (u64, u64) {
         (self.shared.clients.load(Ordering::Relaxed), self.shared.slow_consumers.load(Ordering::Relaxed))
+    }
+
+    fn take_drops(&self) -> Vec<DropSummary> {
+        self.shared.drops.try_lock().map(|mut drops| drops.take()).unwrap_or_default()
     }
 
     fn book(&self, py: Python<'_>, symbol: &[u8], depth: usize) -> Response {

@@ -10,7 +10,10 @@ use super::client::{disconnected_error, raise};
 use super::http_orders::{OrderCodec, OrderTracker};
 use client::link::Slot;
 use client_io::shared::SharedLink;
+use gateways_io::traffic::Traffic;
 use http_io::client::{Client, Context, Route, SocketClient, Stream};
+use http_io::drops::{DropSummary, Drops};
+use http_io::life_cycle::EVICTED;
 use pyo3::intern;
 use pyo3::prelude::*;
 use sequencer_io::clock::steady_ns;
@@ -18,12 +21,14 @@ use sessions::{Grant, Session, Sessions};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::{replace, take};
+use std::net::{IpAddr, SocketAddr};
+use std::os::fd::RawFd;
 use web::trading::batches::{BatchId, ClientId};
 
 #[pymodule(submodule)]
 pub mod http_server {
     #[pymodule_export]
-    use super::{Dispatcher, Throttle};
+    use super::{Dispatcher, Strangers, Throttle};
 
     #[pymodule_export]
     const BODY_BYTES_MAX: usize = web::limits::BODY_BYTES_MAX;
@@ -45,12 +50,40 @@ impl Throttle {
     }
 }
 
-/// A client, its asyncio protocol, and two methods of its transport.
+#[pyclass(module = "seriatim._core.http_server")]
+#[derive(Default)]
+pub struct Strangers(gateways_io::strangers::Strangers);
+
+#[pymethods]
+impl Strangers {
+    #[new]
+    fn new(capacity: usize) -> Self {
+        Self(gateways_io::strangers::Strangers::new(capacity))
+    }
+
+    fn add(&mut self, connection: u64, host: &str) -> PyResult<Option<u64>> {
+        Ok(self.0.add(connection, parse_host(host)?))
+    }
+
+    fn remove(&mut self, connection: u64) {
+        self.0.remove(connection);
+    }
+}
+
+/// Parses an IP address, without the zone that a link-local one has.
+fn parse_host(host: &str) -> PyResult<IpAddr> {
+    Ok(host.split('%').next().unwrap_or(host).parse()?)
+}
+
+/// A client, and its asyncio protocol.
 struct Peer {
     client: Client,
     protocol: Py<PyAny>,
-    write: Py<PyAny>,
-    is_closing: Py<PyAny>,
+    /// The methods `write` and `is_closing` of its transport, after any TLS handshake.
+    transport: Option<[Py<PyAny>; 2]>,
+    /// `None` once the connection is lost.
+    socket: Option<RawFd>,
+    address: SocketAddr,
     /// True once Python has no more use for it.
     is_released: bool,
 }
@@ -71,6 +104,8 @@ pub struct Dispatcher {
     context: Context,
     peers: BTreeMap<ClientId, Peer>,
     last_id: ClientId,
+    strangers: Strangers,
+    drops: Drops,
     /// The clients that the next cycle advances.
     ready: Vec<ClientId>,
     /// The clients that have had an incomplete order since the last tick.
@@ -110,6 +145,17 @@ fn update_socket(this: This<'_>, id: ClientId, change: impl FnOnce(&mut SocketCl
     })
 }
 
+impl Dispatcher {
+    /// Counts a connected client as a stranger, and evicts one if there are too many.
+    fn add_stranger(&mut self, id: ClientId) {
+        let Some(peer) = self.peers.get(&id).filter(|peer| peer.socket.is_some()) else { return };
+        if let Some(evicted) = self.strangers.0.add(id, peer.address.ip()) {
+            self.peers.entry(evicted).and_modify(|peer| peer.client.stream.abort(EVICTED));
+            self.ready.push(evicted);
+        }
+    }
+}
+
 #[pymethods]
 impl Dispatcher {
     #[new]
@@ -122,6 +168,8 @@ impl Dispatcher {
             context: Context::default(),
             peers: BTreeMap::new(),
             last_id: 0,
+            strangers: Strangers::default(),
+            drops: Drops::default(),
             ready: Vec::new(),
             incomplete: BTreeSet::new(),
             hooks: Some(Hooks { call_soon, poll, on_results }),
@@ -138,11 +186,24 @@ impl Dispatcher {
         cycle::run(this, true)
     }
 
-    fn tick(mut this: PyRefMut<'_, Self>, date: String) -> PyResult<()> {
-        let Self { context, ready, incomplete, .. } = &mut *this;
-        context.date = date;
+    fn set_silence(&mut self, silence_s: f64) {
+        self.context.silence_ns = (silence_s * 1e9) as i64;
+    }
+
+    fn tick(mut this: PyRefMut<'_, Self>) -> PyResult<()> {
+        let Self { context, ready, incomplete, peers, .. } = &mut *this;
+        (context.date, context.now_ns) = (http_io::date(), steady_ns());
         ready.extend(take(incomplete));
+        for (id, Peer { client, socket, .. }) in peers {
+            if socket.is_some_and(|socket| client.check_timeouts(context, || Traffic::of(socket))) {
+                ready.push(*id);
+            }
+        }
         schedule(this)
+    }
+
+    fn take_drops(&mut self) -> Vec<DropSummary> {
+        self.drops.take()
     }
 
     fn set_latency_bounds(&mut self, bounds_ns: Vec<i64>) {
@@ -158,6 +219,12 @@ impl Dispatcher {
         context.is_stopping = true;
         ready.extend(peers.keys());
         schedule(this)
+    }
+
+    fn is_settled(&self) -> bool {
+        let now_ns = steady_ns();
+        let is_settled = |peer: &Peer| peer.socket.is_none_or(|fd| peer.client.is_settled(now_ns, || Traffic::of(fd)));
+        self.peers.values().all(is_settled)
     }
 
     fn close(&mut self) {
@@ -216,14 +283,31 @@ impl Dispatcher {
         schedule(this)
     }
 
-    fn new_client_id(&mut self) -> ClientId {
-        self.last_id += 1;
-        self.last_id
+    fn add_client(
+        mut this: PyRefMut<'_, Self>,
+        protocol: Py<PyAny>,
+        socket: RawFd,
+        host: &str,
+        port: u16,
+    ) -> PyResult<ClientId> {
+        this.last_id += 1;
+        let (id, client, address) = (this.last_id, Client::new(steady_ns()), SocketAddr::new(parse_host(host)?, port));
+        let peer = Peer { client, protocol, transport: None, socket: Some(socket), address, is_released: false };
+        this.peers.insert(id, peer);
+        this.add_stranger(id);
+        schedule(this).map(|()| id)
     }
 
-    fn add_client(&mut self, client: ClientId, protocol: Py<PyAny>, write: Py<PyAny>, is_closing: Py<PyAny>) {
-        let peer = Peer { client: Client::new(steady_ns()), protocol, write, is_closing, is_released: false };
-        self.peers.insert(client, peer);
+    fn set_transport(&mut self, client: ClientId, write: Py<PyAny>, is_closing: Py<PyAny>) {
+        self.peers.entry(client).and_modify(|peer| peer.transport = Some([write, is_closing]));
+    }
+
+    fn trust(&mut self, client: ClientId) {
+        self.strangers.remove(client);
+    }
+
+    fn report(this: PyRefMut<'_, Self>, client: ClientId, reason: &str) -> PyResult<()> {
+        update(this, client, |client, _| client.stream.report(reason))
     }
 
     fn receive(this: PyRefMut<'_, Self>, client: ClientId, data: Cow<'_, [u8]>) -> PyResult<()> {
@@ -239,17 +323,18 @@ impl Dispatcher {
     }
 
     fn disconnect(mut this: PyRefMut<'_, Self>, client: ClientId, is_released: bool) -> PyResult<()> {
-        this.peers.entry(client).and_modify(|peer| peer.is_released = is_released);
+        this.peers.entry(client).and_modify(|peer| (peer.socket, peer.is_released) = (None, is_released));
+        this.strangers.remove(client);
         update(this, client, |client, _| client.stream.is_closed = true)
     }
 
-    fn detach(&mut self, client: ClientId) -> Vec<u8> {
-        let input = |Peer { client, .. }| [client.http.head().bytes(), client.stream.input()].concat();
-        self.peers.remove(&client).map(input).unwrap_or_default()
+    fn relay(this: PyRefMut<'_, Self>, client: ClientId, is_ready: bool) -> PyResult<()> {
+        update(this, client, |client, _| client.relay(is_ready))
     }
 
-    fn silent_s(&self, client: ClientId) -> f64 {
-        self.peers.get(&client).map_or(0, |peer| peer.client.http.silent_ns(steady_ns())) as f64 / 1e9
+    fn end_relay(mut this: PyRefMut<'_, Self>, client: ClientId) -> PyResult<()> {
+        this.add_stranger(client);
+        update(this, client, |client, _| client.stream.close())
     }
 
     fn request_body(this: PyRefMut<'_, Self>, client: ClientId) -> PyResult<()> {
@@ -268,8 +353,9 @@ impl Dispatcher {
         update(this, client, |client, context| client.http.respond(status, &headers, body, &mut client.stream, context))
     }
 
-    fn upgrade(this: PyRefMut<'_, Self>, client: ClientId) -> PyResult<()> {
-        update(this, client, Client::upgrade)
+    fn upgrade(mut this: PyRefMut<'_, Self>, client: ClientId, ping_s: f64) -> PyResult<()> {
+        this.context.now_ns = steady_ns();
+        update(this, client, |client, context| client.upgrade((ping_s * 1e9) as i64, context))
     }
 
     fn set_receiving(this: PyRefMut<'_, Self>, client: ClientId, is_receiving: bool) -> PyResult<()> {
@@ -290,9 +376,5 @@ impl Dispatcher {
 
     fn send_close(this: PyRefMut<'_, Self>, client: ClientId, code: u16, reason: &str) -> PyResult<()> {
         update_socket(this, client, |socket, stream| socket.close(code, reason, stream))
-    }
-
-    fn ping(this: PyRefMut<'_, Self>, client: ClientId) -> PyResult<()> {
-        update_socket(this, client, |socket, _| socket.is_ping_due = true)
     }
 }

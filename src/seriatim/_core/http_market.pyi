@@ -59,6 +59,9 @@ class MarketGateway:
     def subscriber_counts(self) -> tuple[int, int]:
         """The number of subscribers, and the number disconnected as slow consumers."""
 
+    def take_drops(self) -> list[tuple[int, str, str]]:
+        """Like `Dispatcher.take_drops`."""
+
     def book(self, symbol: bytes, depth: int) -> bytes | None: ...
     def trades(self, symbol: bytes, after: int) -> bytes | None: ...
     def bars(self, symbol: bytes, interval_s: int, after: int) -> bytes | None: ...

@@ -4,7 +4,7 @@ from typing import Any, Self, TypeAlias, final
 from seriatim._core.client import Link
 from seriatim._core.http_orders import OrderCodec, OrderTracker
 
-__all__ = ["BODY_BYTES_MAX", "Dispatcher", "Throttle"]
+__all__ = ["BODY_BYTES_MAX", "Dispatcher", "Strangers", "Throttle"]
 
 BODY_BYTES_MAX: int
 
@@ -18,6 +18,16 @@ class Throttle:
     def __new__(cls, per_second: int) -> Self: ...
     def take(self, count: int = 1) -> float:
         """Take `count` tokens and return 0, or take none and return the seconds to wait."""
+
+@final
+class Strangers:
+    """The connections of a port that have not authenticated. A lower number is an older connection."""
+
+    def __new__(cls, capacity: int) -> Self: ...
+    def add(self, connection: int, host: str) -> int | None:
+        """Add a connection. Above the capacity, remove and return the oldest of the address that has the most."""
+
+    def remove(self, connection: int) -> None: ...
 
 @final
 class Dispatcher:
@@ -41,8 +51,12 @@ class Dispatcher:
     ) -> Self: ...
     def run(self) -> None: ...
     def on_link_readable(self) -> None: ...
-    def tick(self, date: str) -> None:
-        """Renew the header Date, and pass stalled orders to the application."""
+    def set_silence(self, silence_s: float) -> None: ...
+    def tick(self) -> None:
+        """Check the timeouts, renew the header Date, and pass stalled orders to the application."""
+
+    def take_drops(self) -> list[tuple[int, str, str]]:
+        """For each kind of reason: the connections dropped since the last call, and the last's reason and address."""
 
     def set_latency_bounds(self, bounds_ns: list[int]) -> None: ...
     def take_counts(self) -> dict[tuple[int, int], tuple[int, int]]:
@@ -50,6 +64,9 @@ class Dispatcher:
 
     def shut_down(self) -> None:
         """Close each connection once it has no request in progress."""
+
+    def is_settled(self) -> bool:
+        """Return True if all connections are closed, and their clients have the output and have stopped sending."""
 
     def close(self) -> None: ...
     def add_session(self, slot: int, tracker: OrderTracker) -> None: ...
@@ -70,10 +87,16 @@ class Dispatcher:
     def deliver(self, tracker: OrderTracker) -> None:
         """Respond to the tracker's complete batches."""
 
-    def new_client_id(self) -> int: ...
-    def add_client(
-        self, client: int, protocol: object, write: Callable[[bytes], None], is_closing: Callable[[], bool]
-    ) -> None: ...
+    def add_client(self, protocol: object, socket: int, host: str, port: int) -> int:
+        """Begin the life cycle of an accepted socket, and return its id. It may be evicted until it is trusted."""
+
+    def set_transport(self, client: int, write: Callable[[bytes], None], is_closing: Callable[[], bool]) -> None: ...
+    def trust(self, client: int) -> None:
+        """Record that a client has shown a valid key."""
+
+    def report(self, client: int, reason: str) -> None:
+        """Record why a connection is about to be dropped."""
+
     def receive(self, client: int, data: bytes) -> None: ...
     def end_input(self, client: int) -> None:
         """Close the connection once its complete requests have their responses."""
@@ -82,13 +105,17 @@ class Dispatcher:
     def disconnect(self, client: int, is_released: bool) -> None:
         """Record the end of a connection. Until it is released, a WebSocket's remaining messages are processed."""
 
-    def detach(self, client: int) -> bytes:
-        """Forget a client, and return its input from the start of the current request."""
+    def relay(self, client: int, is_ready: bool) -> None:
+        """Pass all input to `on_body`, from the start of the current request. It is held back unless `is_ready`."""
 
-    def silent_s(self, client: int) -> float: ...
+    def end_relay(self, client: int) -> None:
+        """Close a relayed connection, which may be evicted again."""
+
     def request_body(self, client: int) -> None: ...
     def respond(self, client: int, status: int, headers: list[tuple[bytes, bytes]], body: bytes) -> None: ...
-    def upgrade(self, client: int) -> None: ...
+    def upgrade(self, client: int, ping_s: float) -> None:
+        """Accept a WebSocket. A client is pinged after `ping_s` of silence, and dropped after twice that."""
+
     def set_receiving(self, client: int, is_receiving: bool) -> None:
         """Start or stop processing a WebSocket's messages. It stops by itself at one that needs the application."""
 
@@ -100,5 +127,3 @@ class Dispatcher:
 
     def send_text(self, client: int, text: str) -> None: ...
     def send_close(self, client: int, code: int, reason: str) -> None: ...
-    def ping(self, client: int) -> None:
-        """Send a ping, or close the WebSocket if the last one has no pong."""

@@ -13,13 +13,15 @@ from seriatim.gateways.http.errors import HttpError
 from seriatim.gateways.http.public import PublicRequests
 from seriatim.gateways.http.settings import PublicAccess
 from tests.gateways.http.test_trade_socket import PLACE, call, live_prices, trading
+from tests.gateways.http_venue import Response
 from tests.gateways.market_venue import MarketVenue, market, open_socket
 from tests.waiting import TIMEOUT_S, wait_for
 
 
 @pytest.fixture(scope="module")
 def venue(tmp_path_factory: pytest.TempPathFactory) -> Iterator[MarketVenue]:
-    with market(tmp_path_factory.mktemp("public"), "[public]\nconnections-per-address = 1") as venue:
+    settings = 'origins = ["https://desk.example"]\n[public]\nconnections-per-address = 1'
+    with market(tmp_path_factory.mktemp("public"), settings) as venue:
         yield venue
 
 
@@ -33,6 +35,15 @@ def test_only_market_data_is_public_and_keys_are_exempt_from_the_public_rate_lim
     assert any(web.request("GET", "/market", who="").status == 429 for _ in range(2_000))
     assert web.request("GET", "/market").status == 200
     assert {} in web.request("GET", "/openapi.json").body["paths"]["/tickers"]["get"]["security"]
+
+
+def test_a_page_of_another_origin_can_read_the_headers_of_a_refusal(venue: MarketVenue):
+    def get(who: str) -> Response:
+        return venue.web.request("GET", "/key", who=who, headers={"Origin": "https://desk.example"})
+
+    limited = wait_for(lambda: (response := get("slow")).status == 429 and response)
+    for response, name in ((limited, "retry-after"), (get(""), "www-authenticate")):
+        assert name in response.headers.keys() & response.headers["access-control-expose-headers"].lower().split(", ")
 
 
 def test_requests_are_limited_by_network_and_in_total(monkeypatch: pytest.MonkeyPatch):

@@ -16,10 +16,12 @@ from hypothesis import HealthCheck, example, given, settings
 from hypothesis import strategies as st
 
 from tests.gateways.deployment import self_signed
-from tests.gateways.http_venue import KEYS, HttpClient, http_venue
+from tests.gateways.http_venue import KEYS, HttpClient, drops, http_venue
 from tests.waiting import TIMEOUT_S, wait_for
 
-HEADERS = f"Host: venue\r\nAuthorization: Bearer {KEYS['alice']}\r\n"
+HOST = "Host: venue\r\n"
+HEADERS = f"{HOST}Authorization: Bearer {KEYS['alice']}\r\n"
+READY = f"GET /ready HTTP/1.1\r\n{HOST}\r\n".encode()
 ORIGIN = "Origin: http://127.0.0.1\r\n"
 """A request with this header skips the fast path."""
 
@@ -114,14 +116,14 @@ def read_to_end(web: HttpClient, request: str) -> str:
 @pytest.mark.parametrize("rest", [b"", order("4.57")[:9], order("4.57")[:-1], order("4.57", ORIGIN)[:-1]])
 def test_a_client_that_closes_its_side_gets_the_responses_to_its_complete_requests(web: HttpClient, rest: bytes):
     with socket.create_connection(("127.0.0.1", web.port), TIMEOUT_S) as client:
-        client.sendall(order("4.55") + order("4.56", ORIGIN) + b"GET /ready HTTP/1.1\r\n\r\n" + rest)
+        client.sendall(order("4.55") + order("4.56", ORIGIN) + READY + rest)
         client.shutdown(socket.SHUT_WR)
         responses = b"".join(iter(lambda: client.recv(1 << 16), b"")).decode()
     assert re.findall(r"HTTP/1.1 (\d+)", responses) == ["201", "201", "200"]
 
 
 CHUNKED = "Transfer-Encoding: chunked\r\n"
-LAST = "GET /ready HTTP/1.1\r\nConnection: close\r\n\r\n"
+LAST = f"GET /ready HTTP/1.1\r\n{HOST}Connection: close\r\n\r\n"
 
 
 @pytest.mark.parametrize(
@@ -145,18 +147,22 @@ def test_ambiguous_framing_ends_the_connection(web: HttpClient, rest: str):
     assert re.findall(r"HTTP/1.1 (\d+)", responses) == ["400"]
 
 
-UPGRADE = "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"
+UPGRADE = f"{HOST}Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"
 
 
 @pytest.mark.parametrize(
     ("request_text", "pattern"),
     [
-        (f"\r\nGET http://venue/r%65ady? HTTP/1.1\r\nX:\r\n\r\n{LAST}", "200.*200"),
-        (f"HEAD /nothing HTTP/1.1\r\n\r\n{LAST}", "404[^{]*HTTP/1.1 200"),
-        (f"HEAD /ready HTTP/1.1\r\n\r\n{LAST}", "200[^{]*content-length: 14\r\n\r\nHTTP/1.1 200"),
+        (f"\r\nGET http://venue/r%65ady? HTTP/1.1\r\n{HOST}X:\r\n\r\n{LAST}", "200.*200"),
+        (f"HEAD /nothing HTTP/1.1\r\n{HOST}\r\n{LAST}", "404[^{]*HTTP/1.1 200"),
+        (f"HEAD /ready HTTP/1.1\r\n{HOST}\r\n{LAST}", "200[^{]*content-length: 14\r\n\r\nHTTP/1.1 200"),
         (f"GET /trade HTTP/1.1\r\n{UPGRADE.replace('13', '8')}\r\n", "400.*Sec-WebSocket-Version: 13\r\n.*"),
-        (f"GET /ready HTTP/1.1\r\n{CHUNKED}\r\n2;a=b\r\n{{}}\r\n0\r\nX: y\r\n\r\n{LAST}", "200.*200"),
-        ("GET /orders?client_order_id=é HTTP/1.1\r\n\r\n", "400"),
+        (f"GET /ready HTTP/1.1\r\n{HOST}{CHUNKED}\r\n2;a=b\r\n{{}}\r\n0\r\nX: y\r\n\r\n{LAST}", "200.*200"),
+        (f"GET /orders?client_order_id=é HTTP/1.1\r\n{HOST}\r\n", "400"),
+        ("GET /ready HTTP/1.0\r\n\r\n", "200"),
+        ("GET /ready HTTP/1.1\r\nHost: [::1]:8080\r\nConnection: close\r\n\r\n", "200"),
+        (f"GET /ready HTTP/1.0\r\n{HOST}{HOST}\r\n", "400"),
+        *((order("4.58").decode().replace(HOST, hosts), "400") for hosts in ("", HOST * 2, "Host: a@b/c\r\n")),
         (f"GET /trade HTTP/1.1\r\n{UPGRADE}\r\n", "400"),
         (f"GET /trade HTTP/1.1\r\n{UPGRADE}Sec-WebSocket-Key: {'!' * 22}==\r\n\r\n", "400"),
         (f"GET /nothing HTTP/1.1\r\n{UPGRADE}Sec-WebSocket-Key: {'A' * 22}==\r\n\r\n", "403"),
@@ -165,6 +171,14 @@ UPGRADE = "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 1
 )
 def test_unusual_requests_get_their_status(web: HttpClient, request_text: str, pattern: str):
     assert re.match(f"HTTP/1.1 {pattern} ", read_to_end(web, request_text), re.DOTALL)
+
+
+def test_a_405_lists_the_methods_that_the_path_has(web: HttpClient):
+    paths = web.request("GET", "/openapi.json").body["paths"]
+    for path, operations in (paths | {path: ["get"] for path in ("/", "/page/main.js", "/openapi.json")}).items():
+        methods = {*map(str.upper, operations), *["HEAD"] * ("get" in operations)}
+        response = web.request("PUT", re.sub(r"{.*?}", "1", path))
+        assert (path, response.status, response.headers["allow"]) == (path, 405, ", ".join(sorted(methods)))
 
 
 @pytest.mark.parametrize("extra", ["", ORIGIN])
@@ -206,7 +220,7 @@ def test_a_connection_that_completes_no_request_is_closed(web: HttpClient):
         "empty lines": (b"", b"\r\n"),
         "empty lines after an order": (order("7.50"), b"\r\n"),
         "an endless body": (f"POST /orders HTTP/1.1\r\n{HEADERS}Content-Length: 9999\r\n\r\n".encode(), b" "),
-        "an endless body after a refusal": (b"POST /orders HTTP/1.1\r\nContent-Length: 9999\r\n\r\n", b" "),
+        "an endless body after a refusal": (b"POST /orders HTTP/1.1\r\nHost: x\r\nContent-Length: 9999\r\n\r\n", b" "),
     }
     assert left_open(web.port, cases, 30) == []
 
@@ -227,11 +241,12 @@ def test_a_client_that_never_reads_is_disconnected(tmp_path: Path):
         return True
 
     with (
-        http_venue(tmp_path, "silence-s = 1") as (_, web),
+        http_venue(tmp_path, "silence-s = 1") as (deployment, web),
         socket.create_connection(("127.0.0.1", web.port), TIMEOUT_S) as client,
     ):
-        client.sendall(b"GET /page/index.html HTTP/1.1\r\n\r\n" * 3_000)
+        client.sendall(b"GET /page/index.html HTTP/1.1\r\nHost: x\r\n\r\n" * 3_000)
         wait_for(is_reset)
+        wait_for(lambda: drops(deployment.gateway, "main", "slow_consumer"))
 
 
 @pytest.mark.system
@@ -243,7 +258,7 @@ def test_an_idle_tls_client_is_no_request_in_progress(tmp_path: Path):
         http_venue(tmp_path, '[tls]\ncertificate = "venue.pem"\nkey = "venue.key"') as (deployment, web),
         context.wrap_socket(socket.create_connection(("127.0.0.1", web.port), TIMEOUT_S)) as client,
     ):
-        client.sendall(b"GET /ready HTTP/1.1\r\n\r\n")
+        client.sendall(READY)
         assert client.recv(1 << 16).startswith(b"HTTP/1.1 200")
         assert deployment.gateway.terminate(TIMEOUT_S)
     assert "cut off" not in deployment.gateway.log_tail()

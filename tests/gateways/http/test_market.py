@@ -3,6 +3,7 @@
 import json
 import os
 import random
+import re
 import socket
 import ssl
 import time
@@ -11,6 +12,7 @@ from collections.abc import Iterator
 from contextlib import closing, suppress
 from datetime import UTC, datetime
 from decimal import Decimal
+from email.utils import parsedate_to_datetime
 from http.client import HTTPConnection, HTTPSConnection
 from itertools import count
 from pathlib import Path
@@ -32,7 +34,7 @@ from seriatim.schemas import Side
 from seriatim.venue.supervisor.helpers import free_port
 from tests.bus.bus_help import popen
 from tests.gateways.deployment import self_signed
-from tests.gateways.http_venue import KEYS, HttpClient, http_venue
+from tests.gateways.http_venue import KEYS, HttpClient, drops, http_venue
 from tests.gateways.market_venue import InstrumentState, MarketVenue, Subscriber, market
 from tests.waiting import TIMEOUT_S, wait_for
 
@@ -252,10 +254,27 @@ def send_raw(venue: MarketVenue, sent: bytes) -> bytes:
     """Send raw bytes and return everything received until the gateway closes the connection."""
     with socket.create_connection(("127.0.0.1", venue.port), 30) as client:
         client.sendall(sent)
+        client.shutdown(socket.SHUT_WR)
         response = b""
         while chunk := client.recv(4_096):
             response += chunk
         return response
+
+
+@pytest.mark.parametrize(
+    ("start", "pattern"),
+    [
+        ("GET / HTTP/1.1", "400 .*}"),
+        ("GET / HTTP/1.1\r\nHost: x\r\nHost: y", "400 .*}"),
+        ("POST / HTTP/1.1\r\nHost: x", "405 .*\r\nAllow: GET, HEAD\r\n.*}"),
+        ("HEAD / HTTP/1.1\r\nHost: x", "426 .*\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n.*\r\n\r\n"),
+    ],
+)
+def test_a_refusal_has_the_standard_headers(venue: MarketVenue, start: str, pattern: str):
+    response = send_raw(venue, f"{start}\r\n\r\n".encode()).decode()
+    assert re.fullmatch(f"HTTP/1.1 {pattern}", response, re.DOTALL)
+    date = parsedate_to_datetime(re.search("\r\ndate: (.*)\r\n", response)[1])
+    assert abs(date.timestamp() - time.time()) < TIMEOUT_S
 
 
 def test_protocol_errors_are_refused_without_affecting_subscribers(venue: MarketVenue):
@@ -263,7 +282,7 @@ def test_protocol_errors_are_refused_without_affecting_subscribers(venue: Market
         client.receive()
         assert send_raw(venue, b"GET / HTTP/1.1\r\nHost: x\r\n\r\n").startswith(b"HTTP/1.1 426 ")
         assert send_raw(venue, b"\x16\x03\x01" + os.urandom(1_000)).startswith(b"HTTP/1.1 400 ")
-        assert send_raw(venue, b"GET / HTTP/1.1\r\nX: " + b"x" * 100_000).startswith(b"HTTP/1.1 400 ")
+        assert send_raw(venue, b"GET / HTTP/1.1\r\nX: " + b"x" * 100_000).startswith(b"HTTP/1.1 431 ")
         with venue.socket() as unmasked:
             unmasked.socket.sendall(Frame(Opcode.TEXT, b"{}").serialize(mask=False))
             assert closed_with(Subscriber(unmasked))[0] == 1002
@@ -295,6 +314,8 @@ def test_only_slow_consumers_and_half_open_connections_are_dropped(venue: Market
             open_for_s = time.monotonic() - started_at  # before the check, so that a delay of this test does not count
             still_open = [other for other in still_open if not is_closed(other)]
             assert not still_open or open_for_s < DROP_TIMEOUT_S + 2, still_open
+    for why in ("no_key", "(silent|slow_consumer)"):
+        wait_for(lambda why=why: drops(venue.deployment.gateway, "market", why))
 
 
 def is_closed(client: socket.socket) -> bool:

@@ -203,7 +203,7 @@ def test_the_metrics_count_each_request_once(tmp_path: Path):
 
 @pytest.mark.system
 def test_a_client_that_does_not_read_is_paused_and_loses_nothing(web: HttpClient):
-    request = b"GET /page/index.html HTTP/1.1\r\nX: %b\r\n\r\n" % (b"x" * 30_000)
+    request = b"GET /page/index.html HTTP/1.1\r\nHost: x\r\nX: %b\r\n\r\n" % (b"x" * 30_000)
     with socket.create_connection(("127.0.0.1", web.port), TIMEOUT_S) as client:
         sent = 0
         while select.select([], [client], [], 1)[1]:

@@ -261,7 +261,7 @@ def test_an_oversized_body_is_refused_and_a_slow_one_blocks_no_other_client(web:
         slow.sendall(b"Content-Length: 100\r\n\r\n{")
         assert web.order("buy", 1, "95.00").status == 201
         slow.settimeout(TIMEOUT_S)
-        assert slow.recv(100).startswith(b"HTTP/1.1 408")
+        assert b"".join(iter(lambda: slow.recv(100), b"")).startswith(b"HTTP/1.1 408")
 
 
 def test_the_request_rate_of_a_key_is_limited(web: HttpClient):

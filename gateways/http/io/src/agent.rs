@@ -1,17 +1,20 @@
 //! The event loop for market data clients. It is not on the order path, so its thread has the lowest priority.
 
+use crate::drops::Drops;
+use crate::life_cycle::EVICTED;
 use crate::market_source::MarketSource;
 use crate::public_clients::PublicClients;
 use crate::subscriber::{ClientPolicy, CloseReason, WebSocketClient};
 use crate::websocket::frame;
 use gateways_io::acceptor::{AcceptedConnection, Acceptor, ClientId};
 use gateways_io::connection::READ_BYTES;
+use gateways_io::strangers::open_file_limit;
 use sequencer_io::clock::steady_ns;
 use sequencer_io::error::Error;
 use sequencer_io::mailbox::Mailbox;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::sleep;
 use std::time::Duration;
 use web::market::registry::SubscriberRegistry;
@@ -34,6 +37,8 @@ pub struct AgentShared {
     pub clients: AtomicU64,
     /// Number of clients disconnected as slow consumers.
     pub slow_consumers: AtomicU64,
+    /// The connections that were dropped. The loop may be starved while it holds the lock, so do not wait for it.
+    pub drops: Mutex<Drops>,
     /// The SHA-256 hash of each API key, posted when the keys are reloaded.
     pub keys: Mailbox<BTreeSet<[u8; 32]>>,
     /// The hash of each customer's key that was issued (true) or revoked since the loop last looked.
@@ -105,7 +110,7 @@ impl WebSocketAgent {
             if !self.clients.is_empty() {
                 self.queue_updates(now_ns);
             }
-            self.write(now_ns);
+            self.write();
             if now_ns - self.last_check_ns >= CHECK_INTERVAL_NS {
                 self.check_timeouts(now_ns); // after all reads and writes: the loop may have been starved
             }
@@ -134,7 +139,7 @@ impl WebSocketAgent {
     fn read_sockets(&mut self, now_ns: i64) {
         self.shared.keys.poll(|keys| {
             self.policy.keys = keys;
-            self.clients.values_mut().for_each(|client| client.close_if_revoked(&self.policy, now_ns));
+            self.clients.values_mut().for_each(|client| client.close_if_revoked(&self.policy));
             self.pending_writes.extend(self.clients.keys());
         });
         self.shared.customer_keys.poll(|changes| {
@@ -143,17 +148,22 @@ impl WebSocketAgent {
                 _ = if is_valid { keys.insert(hash) } else { keys.remove(&hash) };
             }
             if changes.iter().any(|(_, is_valid)| !is_valid) {
-                self.clients.values_mut().for_each(|client| client.close_if_revoked(&self.policy, now_ns));
+                self.clients.values_mut().for_each(|client| client.close_if_revoked(&self.policy));
                 self.pending_writes.extend(self.clients.keys());
             }
         });
         for peer in self.accepted.drain(..) {
             self.shared.has_new_client.store(true, Ordering::Relaxed);
+            let (id, mut client) = (peer.id, WebSocketClient::new(peer, now_ns));
             if self.clients.len() >= self.clients_max {
-                continue;
+                client.abort(CloseReason::Overload, "too_many_connections");
             }
-            self.ready.push(peer.id);
-            self.clients.insert(peer.id, WebSocketClient::new(peer, now_ns));
+            self.ready.push(id);
+            self.clients.insert(id, client);
+        }
+        for id in self.acceptor.take_evicted() {
+            self.clients.entry(id).and_modify(|client| client.abort(CloseReason::Overload, EVICTED));
+            self.pending_writes.push(id);
         }
         let mut still_ready = Vec::new();
         for id in self.ready.drain(..) {
@@ -163,8 +173,11 @@ impl WebSocketAgent {
                 still_ready.push(id);
             }
             if client.has_request() {
-                client.admit(&mut self.public_clients, &self.policy, now_ns);
+                client.admit(&mut self.public_clients, &self.policy);
                 self.pending_requests.insert(id);
+            }
+            if client.is_admitted() {
+                self.acceptor.trust(id);
             }
             self.pending_writes.push(id);
         }
@@ -177,7 +190,7 @@ impl WebSocketAgent {
         shared.source.read(|view, current_generation| {
             if std::mem::replace(generation, current_generation) != current_generation {
                 *registry = SubscriberRegistry::new(frame);
-                clients.values_mut().for_each(|client| client.close_try_again(now_ns));
+                clients.values_mut().for_each(|client| client.close_try_again());
                 pending_writes.extend(clients.keys());
             }
             pending_requests.retain(|id| {
@@ -192,7 +205,7 @@ impl WebSocketAgent {
             }
             for id in pending_writes.iter() {
                 if let Some(client) = clients.get_mut(id) {
-                    client.queue_updates(registry, view, now_ns);
+                    client.queue_updates(registry, view);
                 }
             }
         });
@@ -207,10 +220,13 @@ impl WebSocketAgent {
         }
     }
 
-    fn write(&mut self, now_ns: i64) {
+    fn write(&mut self) {
         for id in std::mem::take(&mut self.pending_writes) {
             let Some(client) = self.clients.get_mut(&id) else { continue };
-            client.write(&mut self.buffer, now_ns);
+            client.write(&mut self.buffer);
+            if client.is_dropped() {
+                client.report(&mut self.shared.drops.lock().unwrap_or_else(PoisonError::into_inner));
+            }
             if let Some(reason) = client.close_reason() {
                 self.remove_client(id, reason);
             }
@@ -223,27 +239,20 @@ impl WebSocketAgent {
         client.unsubscribe(&mut self.registry);
         self.public_clients.remove(id);
         self.acceptor.deregister(client.connection());
-        if reason == CloseReason::SlowConsumer {
+        if reason != CloseReason::Closed {
             client.connection().reset_on_close();
+        }
+        if reason == CloseReason::SlowConsumer {
             self.shared.slow_consumers.fetch_add(1, Ordering::Relaxed);
         }
     }
 
     fn close_all(&mut self) {
-        let now_ns = steady_ns();
-        self.clients.values_mut().for_each(|client| client.close_try_again(now_ns));
+        self.clients.values_mut().for_each(|client| client.close_try_again());
         self.pending_writes.extend(self.clients.keys());
-        self.write(now_ns);
+        self.write();
         let ids: Vec<_> = self.clients.keys().copied().collect();
         ids.into_iter().for_each(|id| self.remove_client(id, CloseReason::Closed));
         self.registry = SubscriberRegistry::new(frame);
     }
-}
-
-/// Returns this process's limit of open files.
-fn open_file_limit() -> usize {
-    let mut limit = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
-    // SAFETY: `limit` is writable, and every Linux has `RLIMIT_NOFILE`.
-    unsafe { libc::getrlimit(libc::RLIMIT_NOFILE, &raw mut limit) };
-    usize::try_from(limit.rlim_cur).unwrap_or(usize::MAX)
 }

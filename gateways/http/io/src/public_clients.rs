@@ -1,8 +1,9 @@
 //! Limits on the number of subscribers without an API key.
 
 use gateways_io::acceptor::ClientId;
+use gateways_io::strangers::network_of;
 use std::collections::BTreeMap;
-use std::net::{IpAddr, Ipv6Addr};
+use std::net::IpAddr;
 
 /// The subscribers without a key, each with its address.
 #[derive(Default)]
@@ -23,10 +24,7 @@ impl PublicClients {
         if self.0.contains_key(&id) {
             return true;
         }
-        let address = match address.to_canonical() {
-            IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() >> 64 << 64).into(),
-            address => address,
-        };
+        let address = network_of(address);
         let has_capacity = self.0.len() < limits.total
             && self.0.values().filter(|other| **other == address).count() < limits.per_address;
         if has_capacity {

@@ -1,9 +1,12 @@
 //! The connection of a market data client.
 
+use crate::drops::Drops;
+use crate::life_cycle::{Due, Expected, LifeCycle, SILENT, SLOW_CONSUMER, Status};
 use crate::public_clients::{PublicClients, PublicLimits};
-use crate::websocket::{Received, WebSocketCodec, handshake};
+use crate::response::date;
+use crate::websocket::{PING, Received, WebSocketCodec, handshake};
 use gateways_io::acceptor::AcceptedConnection;
-use gateways_io::connection::Connection;
+use gateways_io::connection::{Connection, TLS_ERROR};
 use sha2::{Digest, Sha256};
 use std::cell::Cell;
 use std::collections::{BTreeSet, VecDeque};
@@ -15,8 +18,8 @@ use web::market::subscription::Subscription;
 use web::market::topic::SharedFrame;
 
 const SECOND_NS: i64 = 1_000_000_000;
-/// Time allowed for presenting a key, for reading pending output, and for completing the close handshake.
-const TIMEOUT_NS: i64 = 10 * SECOND_NS;
+/// Time allowed for presenting a key, and for reading some of the pending output.
+pub const TIMEOUT_NS: i64 = 10 * SECOND_NS;
 /// A client that is silent for this long is pinged. It is disconnected after twice this time, a little under the
 /// documented 20 seconds.
 const SILENCE_NS: i64 = 19 * SECOND_NS / 2;
@@ -29,8 +32,6 @@ const COALESCE_BYTES: usize = 64 * 1024;
 /// The socket's send buffer size, which the kernel doubles.
 const SEND_BUFFER_BYTES: i32 = 64 * 1024;
 
-/// A WebSocket ping frame without a payload.
-const PING: [u8; 2] = [0x89, 0];
 /// Characters of an unknown symbol that are echoed. A close reason has at most 123 bytes.
 const SYMBOL_ECHO_MAX: usize = 16;
 const POLICY_VIOLATION: u16 = 1008;
@@ -68,6 +69,8 @@ pub enum CloseReason {
     Closed,
     /// The client does not read, or has stopped responding.
     SlowConsumer,
+    /// The port has no capacity for it.
+    Overload,
 }
 
 /// The state of a WebSocket client.
@@ -85,13 +88,12 @@ pub struct WebSocketClient {
     outbound: VecDeque<SharedFrame>,
     sent_bytes: usize,
     connected_ns: i64,
-    received_ns: i64,
-    /// Time of the last write progress, while frames are queued.
-    progress_ns: i64,
     subscribed_ns: i64,
-    is_ping_outstanding: bool,
-    /// Time at which closing began.
-    closing_ns: Option<i64>,
+    life: LifeCycle,
+    /// True once closing has begun.
+    is_closing: bool,
+    /// The reason why the port has ended the connection, until it is logged.
+    drop_reason: Option<String>,
     close_reason: Option<CloseReason>,
 }
 
@@ -108,11 +110,10 @@ impl WebSocketClient {
             outbound: VecDeque::new(),
             sent_bytes: 0,
             connected_ns: now_ns,
-            received_ns: now_ns,
-            progress_ns: now_ns,
             subscribed_ns: i64::MIN / 2,
-            is_ping_outstanding: false,
-            closing_ns: None,
+            life: LifeCycle::new(now_ns),
+            is_closing: false,
+            drop_reason: None,
             close_reason: None,
         }
     }
@@ -126,9 +127,33 @@ impl WebSocketClient {
         self.close_reason
     }
 
+    /// Ends the connection at once.
+    pub fn abort(&mut self, reason: CloseReason, text: &str) {
+        if self.close_reason.is_none() {
+            (self.close_reason, self.drop_reason) = (Some(reason), Some(text.into()));
+        }
+    }
+
+    /// Returns true if the port has ended the connection since the last call of [`Self::report`].
+    pub fn is_dropped(&self) -> bool {
+        self.drop_reason.is_some()
+    }
+
+    /// Counts the connection if the port has ended it.
+    pub fn report(&mut self, drops: &mut Drops) {
+        if let Some(reason) = self.drop_reason.take() {
+            drops.add(&reason, self.peer.address);
+        }
+    }
+
+    /// Returns true if the client has a valid key, or counts among the public subscribers.
+    pub fn is_admitted(&self) -> bool {
+        self.is_authenticated && !self.is_closing
+    }
+
     /// Returns true if a subscription request is pending.
     pub fn has_request(&self) -> bool {
-        self.request.is_some() && self.closing_ns.is_none()
+        self.request.is_some() && !self.is_closing
     }
 
     /// Reads the socket through `buffer` and processes the input. Returns true if there may be more.
@@ -136,33 +161,38 @@ impl WebSocketClient {
         for _ in 0..READS_MAX {
             let has_more = self.peer.connection.read(buffer);
             if has_more {
-                (self.received_ns, self.is_ping_outstanding) = (now_ns, false);
+                self.life.on_input(now_ns);
             }
-            while self.close_reason.is_none() && self.process(policy, now_ns) {}
+            let was_closing = self.is_closing;
+            while self.close_reason.is_none() && self.process(policy) {}
             if !has_more || self.close_reason.is_some() {
                 return false;
+            }
+            if self.is_closing != was_closing {
+                break; // the refusal must be written before the end of the input is read
             }
         }
         true
     }
 
     /// Processes the handshake or the next message. Returns false if there is none.
-    fn process(&mut self, policy: &ClientPolicy, now_ns: i64) -> bool {
+    fn process(&mut self, policy: &ClientPolicy) -> bool {
         let input = self.peer.connection.input();
         let Some(codec) = &mut self.codec else {
-            if input.is_empty() || self.closing_ns.is_some() {
+            if input.is_empty() || self.is_closing {
                 let length = input.len();
                 self.peer.connection.consume(length); // unread input would make the close a reset
                 return false;
             }
-            let Some(result) = handshake(input, |key| policy.is_valid_key(key, &self.key_hash)) else { return false };
+            let is_valid_key = |key: &str| policy.is_valid_key(key, &self.key_hash);
+            let Some(result) = handshake(input, &date(), is_valid_key) else { return false };
             self.peer.connection.consume(result.length);
-            self.enqueue(result.response.into(), now_ns);
+            self.outbound.push_back(result.response.into());
             match result.is_authenticated {
-                Some(is_authenticated) => {
+                Ok(is_authenticated) => {
                     (self.codec, self.is_authenticated) = (Some(WebSocketCodec::new()), is_authenticated)
                 }
-                None => self.closing_ns = Some(now_ns), // the handshake was refused
+                Err(code) => self.close(POLICY_VIOLATION, code),
             }
             return true;
         };
@@ -170,20 +200,19 @@ impl WebSocketClient {
         let received = codec.receive(input, &mut consumed, &mut responses);
         self.peer.connection.consume(consumed);
         if !responses.is_empty() {
-            self.enqueue(responses.into(), now_ns);
+            self.outbound.push_back(responses.into());
         }
         match received {
             Received::Nothing => return false,
-            Received::Text(text) if self.closing_ns.is_none() => self.on_request(&text, policy, now_ns),
-            Received::Binary if self.closing_ns.is_none() => self.on_request("", policy, now_ns),
+            Received::Text(text) if !self.is_closing => self.on_request(&text, policy),
+            Received::Binary if !self.is_closing => self.on_request("", policy),
             Received::Text(_) | Received::Binary => {}
             Received::Closed => {
-                self.closing_ns.get_or_insert(now_ns);
-                self.codec = None;
+                (self.is_closing, self.codec) = (true, None);
                 return false;
             }
             Received::Violation(code) => {
-                self.close(code, "invalid_request", now_ns);
+                self.close(code, "invalid_request");
                 self.codec = None;
                 return false;
             }
@@ -191,9 +220,9 @@ impl WebSocketClient {
         true
     }
 
-    fn on_request(&mut self, text: &str, policy: &ClientPolicy, now_ns: i64) {
+    fn on_request(&mut self, text: &str, policy: &ClientPolicy) {
         let Some(request) = SubscribeRequest::parse(text, policy.per_second) else {
-            return self.close(POLICY_VIOLATION, "invalid_request", now_ns);
+            return self.close(POLICY_VIOLATION, "invalid_request");
         };
         self.is_authenticated =
             request.key.as_ref().map_or(self.is_authenticated, |key| policy.is_valid_key(key, &self.key_hash));
@@ -201,49 +230,51 @@ impl WebSocketClient {
             if request.settings.depth > DEPTH || request.settings.per_second > policy.per_second {
                 let reason =
                     format!("no_key: depth above {DEPTH} or per_second above {} needs a key", policy.per_second);
-                return self.close(POLICY_VIOLATION, &reason, now_ns);
+                return self.close(POLICY_VIOLATION, &reason);
             }
             self.is_authenticated = true;
         }
         if !self.is_authenticated {
-            return self.close(POLICY_VIOLATION, "no_key", now_ns);
+            return self.close(POLICY_VIOLATION, "no_key");
         }
         self.request = Some(request);
     }
 
     /// Closes the WebSocket if `policy` no longer has its key.
-    pub fn close_if_revoked(&mut self, policy: &ClientPolicy, now_ns: i64) {
-        if self.closing_ns.is_none() && self.key_hash.get().is_some_and(|hash| !policy.has_key(&hash)) {
-            self.close(POLICY_VIOLATION, "wrong_key", now_ns);
+    pub fn close_if_revoked(&mut self, policy: &ClientPolicy) {
+        if !self.is_closing && self.key_hash.get().is_some_and(|hash| !policy.has_key(&hash)) {
+            self.close(POLICY_VIOLATION, "wrong_key");
         }
     }
 
     /// Counts a client that subscribes without a key, or closes its WebSocket if there are too many.
-    pub fn admit(&mut self, public: &mut PublicClients, policy: &ClientPolicy, now_ns: i64) {
+    pub fn admit(&mut self, public: &mut PublicClients, policy: &ClientPolicy) {
         let Some(limits) = policy.public.filter(|_| self.key_hash.get().is_none()) else {
             return public.remove(self.peer.id);
         };
         if !public.admit(self.peer.id, self.peer.address.ip(), limits) {
-            self.close(TRY_AGAIN_LATER, "too_many_connections", now_ns);
+            self.close(TRY_AGAIN_LATER, "too_many_connections");
         }
     }
 
-    /// Begins the close handshake.
-    fn close(&mut self, code: u16, reason: &str, now_ns: i64) {
+    /// Begins the close handshake, or the close of a connection that is not a WebSocket.
+    fn close(&mut self, code: u16, reason: &str) {
         let mut responses = Vec::new();
         if let Some(codec) = &mut self.codec {
             codec.close(code, reason, &mut responses);
         }
         if !responses.is_empty() {
-            self.enqueue(responses.into(), now_ns);
+            self.outbound.push_back(responses.into());
         }
-        self.closing_ns.get_or_insert(now_ns);
+        if !std::mem::replace(&mut self.is_closing, true) {
+            self.drop_reason = Some(reason.into());
+        }
     }
 
     /// Closes with "try again later": another gateway, or this one shortly, can serve the client.
-    pub fn close_try_again(&mut self, now_ns: i64) {
+    pub fn close_try_again(&mut self) {
         self.subscription = None;
-        self.close(TRY_AGAIN_LATER, "come_again", now_ns);
+        self.close(TRY_AGAIN_LATER, "come_again");
     }
 
     /// Applies the pending subscription request, once the instruments are known.
@@ -258,7 +289,7 @@ impl WebSocketClient {
             Ok(subscription) => self.subscription = Some(subscription),
             Err(symbol) => {
                 let symbol: String = symbol.chars().take(SYMBOL_ECHO_MAX).collect();
-                self.close(POLICY_VIOLATION, &format!("unknown_instrument: {symbol}"), now_ns);
+                self.close(POLICY_VIOLATION, &format!("unknown_instrument: {symbol}"));
             }
         }
     }
@@ -271,25 +302,17 @@ impl WebSocketClient {
     }
 
     /// Queues the subscription's updates, unless earlier frames are still queued. Returns true if it queued any.
-    pub fn queue_updates(&mut self, registry: &mut SubscriberRegistry, view: MarketView, now_ns: i64) -> bool {
+    pub fn queue_updates(&mut self, registry: &mut SubscriberRegistry, view: MarketView) -> bool {
         let Some(subscription) = &mut self.subscription else { return false };
-        if !self.outbound.is_empty() || self.closing_ns.is_some() || !registry.has_updates(subscription) {
+        if !self.outbound.is_empty() || self.is_closing || !registry.has_updates(subscription) {
             return false;
         }
         registry.deliver(subscription, view, &mut |frame| self.outbound.push_back(frame));
-        self.progress_ns = now_ns;
         !self.outbound.is_empty()
     }
 
-    fn enqueue(&mut self, frame: SharedFrame, now_ns: i64) {
-        if self.outbound.is_empty() {
-            self.progress_ns = now_ns;
-        }
-        self.outbound.push_back(frame);
-    }
-
     /// Writes as much as the socket accepts, coalescing frames in `buffer`.
-    pub fn write(&mut self, buffer: &mut Vec<u8>, now_ns: i64) {
+    pub fn write(&mut self, buffer: &mut Vec<u8>) {
         loop {
             let written = match &self.outbound.make_contiguous()[..] {
                 [] => self.peer.connection.write(&[]),
@@ -308,35 +331,44 @@ impl WebSocketClient {
             if written == 0 {
                 break;
             }
-            (self.sent_bytes, self.progress_ns) = (self.sent_bytes + written, now_ns);
+            self.sent_bytes += written;
             while let Some(frame) = self.outbound.front().filter(|frame| frame.len() <= self.sent_bytes) {
                 self.sent_bytes -= frame.len();
                 self.outbound.pop_front();
             }
         }
-        let has_pending_output = !self.outbound.is_empty() || self.peer.connection.has_pending_output();
-        if self.closing_ns.is_some() && self.codec.is_none() && !has_pending_output {
+        if self.is_closing && self.codec.is_none() && !self.has_pending_output() {
             self.peer.connection.shutdown_write();
         }
-        if self.peer.connection.close_reason().is_some() {
+        if let Some(reason) = self.peer.connection.close_reason() {
             self.close_reason.get_or_insert(CloseReason::Closed);
+            if let Some(error) = reason.strip_prefix(TLS_ERROR) {
+                self.drop_reason = Some(format!("tls_failed: {error}"));
+            }
         }
     }
 
-    /// Checks the timeouts. Returns true if it queued a ping.
+    fn has_pending_output(&self) -> bool {
+        !self.outbound.is_empty() || self.peer.connection.has_pending_output()
+    }
+
+    /// Checks the timeouts. Returns true if it has queued output or ended the connection.
     pub fn check_timeouts(&mut self, now_ns: i64) -> bool {
-        let has_timed_out = |since_ns: i64| now_ns - since_ns >= TIMEOUT_NS;
-        if !self.is_authenticated && has_timed_out(self.connected_ns) || self.closing_ns.is_some_and(has_timed_out) {
-            self.close_reason.get_or_insert(CloseReason::Closed);
+        let expected = match (self.is_closing, self.is_authenticated) {
+            (true, _) => Expected::Close,
+            (false, true) => Expected::Life { ping_ns: SILENCE_NS },
+            (false, false) => Expected::Request { deadline_ns: self.connected_ns + TIMEOUT_NS },
+        };
+        let is_write_paused = self.has_pending_output();
+        let status = Status { expected, stall_ns: TIMEOUT_NS, is_write_paused, is_read_paused: false };
+        let Some(due) = self.life.check(status, now_ns, || self.peer.connection.traffic()) else { return false };
+        match due {
+            Due::Ping => self.outbound.push_back(SharedFrame::from(PING)),
+            Due::RequestTimeout => self.close(POLICY_VIOLATION, "no_key"),
+            Due::Silent => self.abort(CloseReason::SlowConsumer, SILENT), // its unread market data are outdated
+            Due::SlowConsumer => self.abort(CloseReason::SlowConsumer, SLOW_CONSUMER),
+            Due::LingerTimeout => _ = self.close_reason.get_or_insert(CloseReason::Closed),
         }
-        if !self.outbound.is_empty() && has_timed_out(self.progress_ns) || now_ns - self.received_ns >= 2 * SILENCE_NS {
-            self.close_reason.get_or_insert(CloseReason::SlowConsumer);
-        }
-        let must_ping = !self.is_ping_outstanding && self.is_authenticated && now_ns - self.received_ns >= SILENCE_NS;
-        if must_ping {
-            self.is_ping_outstanding = true;
-            self.enqueue(SharedFrame::from(PING), now_ns);
-        }
-        must_ping
+        true
     }
 }

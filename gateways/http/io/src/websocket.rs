@@ -1,74 +1,116 @@
 //! The server side of the WebSocket protocol, without I/O: the handshake, framing and control frames.
 
+use crate::response::{Header, JSON, Response};
 use std::io::{ErrorKind, Read, Result, Write};
-use tungstenite::handshake::machine::TryParse;
-use tungstenite::handshake::server::{Request, create_response, write_response};
-use tungstenite::http::header::AUTHORIZATION;
+use tungstenite::handshake::derive_accept_key;
 use tungstenite::protocol::frame::coding::{CloseCode, Data, OpCode};
 use tungstenite::protocol::frame::{CloseFrame, FrameHeader};
 use tungstenite::protocol::{Role, WebSocketConfig, WebSocketContext};
 use tungstenite::{Error, Message};
 use web::market::topic::SharedFrame;
+use web::request::{BodyDecoder, Head, RequestError};
 
 /// A refused handshake names the supported version (RFC 6455, 4.4).
-pub const VERSION_HEADER: &str = "Sec-WebSocket-Version: 13";
+pub const VERSION: Header = (b"Sec-WebSocket-Version", b"13");
+/// A ping frame without a payload.
+pub const PING: [u8; 2] = [0x89, 0];
 
-/// Maximum size of a subscriber's handshake request.
-const HANDSHAKE_BYTES_MAX: usize = 8 * 1024;
+const UPGRADE: [Header; 2] = [(b"Upgrade", b"websocket"), (b"Connection", b"Upgrade")];
+/// The length of a `Sec-WebSocket-Key`: 16 bytes in Base64.
+const KEY_BYTES: usize = 24;
 /// Maximum size of a client's message: enough for a thousand symbols.
 const MESSAGE_BYTES_MAX: usize = 16 * 1024;
 /// Initial read buffer, which every idle client holds.
 const READ_BUFFER_BYTES: usize = 64;
 
-/// The payload of a ping, which distinguishes its pong from an unsolicited one.
-const PING: &[u8] = b"ping";
 const BEARER: &str = "bearer ";
-const NOT_HTTP: &str = r#"{"error":"invalid_request","message":"this is not an HTTP request"}"#;
-const NO_KEY: &str = r#"{"error":"no_key","message":"send an API key of this gateway as `Authorization: Bearer KEY`"}"#;
-const NO_PARAMETERS: &str =
-    r#"{"error":"invalid_request","message":"this endpoint takes no parameters; subscribe with the first message"}"#;
-const NO_WEBSOCKET: &str = r#"{"error":"no_websocket","message":"this port serves market data over WebSocket only"}"#;
 
-/// The result of a client's handshake.
+/// Returns true for a valid opening handshake (RFC 6455, 4.2.1).
+pub fn is_valid_handshake(head: &Head, body: BodyDecoder) -> bool {
+    let is_base64 = |text: &[u8]| text.iter().all(|byte| byte.is_ascii_alphanumeric() || b"+/".contains(byte));
+    let key = head.values("sec-websocket-key").next().filter(|key| key.len() == KEY_BYTES);
+    head.is_websocket()
+        && head.method() == b"GET"
+        && head.has_token("sec-websocket-version", "13")
+        && body.is_complete()
+        && key.and_then(|key| key.strip_suffix(b"==")).is_some_and(is_base64)
+}
+
+/// Appends the response that accepts a valid handshake.
+pub fn switch_protocols(head: &Head, date: &str, output: &mut Vec<u8>) {
+    let accept = derive_accept_key(head.values("sec-websocket-key").next().unwrap_or_default());
+    let headers: [Header; 3] = [UPGRADE[0], UPGRADE[1], (b"Sec-WebSocket-Accept", accept.as_bytes())];
+    Response { status: 101, headers: &headers, body: b"", omits_body: true, is_last: false }.write(date, output);
+}
+
+/// The result of a subscriber's handshake.
 pub struct Handshake {
     /// Length of the request.
     pub length: usize,
     /// The HTTP response.
     pub response: Vec<u8>,
-    /// True if the request carried a valid key. `None` if the handshake was refused, and the connection must be closed.
-    pub is_authenticated: Option<bool>,
+    /// True if the request carried a valid key. `Err` is the code of a refusal, which ends the connection.
+    pub is_authenticated: std::result::Result<bool, &'static str>,
 }
 
-/// Parses the handshake request; `None` until it is complete. `is_valid_key` checks an API key.
-pub fn handshake(input: &[u8], is_valid_key: impl Fn(&str) -> bool) -> Option<Handshake> {
-    let refused = |length, status, text| Handshake { length, response: refusal(status, text), is_authenticated: None };
-    let (length, request) = match Request::try_parse(input) {
-        Ok(None) if input.len() < HANDSHAKE_BYTES_MAX => return None,
-        Ok(Some(parsed)) => parsed,
-        _ => return Some(refused(input.len(), "400 Bad Request", NOT_HTTP)),
+/// A status, its own headers, an error code and a message.
+type Refusal = (u16, &'static [Header<'static>], &'static str, &'static str);
+
+const NOT_HTTP: Refusal = (400, &[], "invalid_request", "this is not a valid HTTP request");
+const NO_KEY: Refusal = (
+    401,
+    &[(b"WWW-Authenticate", b"Bearer")],
+    "no_key",
+    "send an API key of this gateway as `Authorization: Bearer KEY`",
+);
+const NOT_GET: Refusal = (405, &[(b"Allow", b"GET, HEAD")], NO_WEBSOCKET.2, NO_WEBSOCKET.3);
+const NO_PARAMETERS: Refusal =
+    (422, &[], "invalid_request", "this endpoint takes no parameters; subscribe with the first message");
+const NO_WEBSOCKET: Refusal = (426, &UPGRADE, "no_websocket", "this port serves market data over WebSocket only");
+const TOO_LARGE: Refusal = (431, &[], "invalid_request", "the request's headers are too large");
+
+/// Parses a subscriber's handshake request; `None` until it is complete. `is_valid_key` checks an API key.
+pub fn handshake(input: &[u8], date: &str, is_valid_key: impl Fn(&str) -> bool) -> Option<Handshake> {
+    let (mut head, mut rest, mut response) = (Head::default(), input, Vec::new());
+    let result = match head.parse(&mut rest).transpose()? {
+        Ok(body) => check_subscriber(&head, body, is_valid_key),
+        Err(RequestError::Malformed) => Err(NOT_HTTP),
+        Err(RequestError::TooLarge) => Err(TOO_LARGE),
     };
-    let has_valid_key = request.headers().get(AUTHORIZATION).map(|value| {
-        let text = String::from_utf8_lossy(value.as_bytes());
+    match result {
+        Ok(_) => switch_protocols(&head, date, &mut response),
+        Err((status, headers, code, message)) => {
+            let (headers, omits_body) = ([headers, &[JSON, VERSION]].concat(), head.method() == b"HEAD");
+            let body = format!(r#"{{"error":"{code}","message":"{message}"}}"#).into_bytes();
+            Response { status, headers: &headers, body: &body, omits_body, is_last: true }.write(date, &mut response);
+        }
+    }
+    Some(Handshake {
+        length: input.len() - rest.len(),
+        response,
+        is_authenticated: result.map_err(|refusal| refusal.2),
+    })
+}
+
+/// Returns true if an acceptable handshake has a key.
+fn check_subscriber(
+    head: &Head,
+    body: BodyDecoder,
+    is_valid_key: impl Fn(&str) -> bool,
+) -> std::result::Result<bool, Refusal> {
+    let has_valid_key = head.values("authorization").next().map(|value| {
+        let text = String::from_utf8_lossy(value);
         let is_bearer = text.get(..BEARER.len()).is_some_and(|scheme| scheme.eq_ignore_ascii_case(BEARER));
         is_bearer && is_valid_key(text[BEARER.len()..].trim())
     });
-    if has_valid_key == Some(false) {
-        return Some(refused(length, "401 Unauthorized\r\nWWW-Authenticate: Bearer", NO_KEY));
+    let query = head.target().splitn(2, |byte| *byte == b'?').nth(1).unwrap_or_default();
+    match has_valid_key {
+        _ if !matches!(head.method(), b"GET" | b"HEAD") => Err(NOT_GET),
+        Some(false) => Err(NO_KEY),
+        _ if !query.is_empty() => Err(NO_PARAMETERS),
+        _ if !is_valid_handshake(head, body) => Err(NO_WEBSOCKET),
+        _ => Ok(has_valid_key.is_some()),
     }
-    if request.uri().query().is_some_and(|query| !query.is_empty()) {
-        return Some(refused(length, "422 Unprocessable Content", NO_PARAMETERS));
-    }
-    let mut response = Vec::new();
-    let is_upgraded = create_response(&request).and_then(|head| write_response(&mut response, &head)).is_ok();
-    if !is_upgraded {
-        return Some(refused(length, "426 Upgrade Required\r\nUpgrade: websocket", NO_WEBSOCKET));
-    }
-    Some(Handshake { length, response, is_authenticated: Some(has_valid_key.is_some()) })
-}
-
-fn refusal(status: &str, text: &str) -> Vec<u8> {
-    let head = format!("HTTP/1.1 {status}\r\nConnection: close\r\nContent-Type: application/json");
-    format!("{head}\r\n{VERSION_HEADER}\r\nContent-Length: {}\r\n\r\n{text}", text.len()).into_bytes()
 }
 
 /// Encodes an unmasked text frame, as a server sends it.
@@ -102,7 +144,6 @@ pub enum Received {
 /// An open WebSocket.
 pub struct WebSocketCodec {
     context: WebSocketContext,
-    awaits_pong: bool,
 }
 
 impl WebSocketCodec {
@@ -118,14 +159,7 @@ impl WebSocketCodec {
             .write_buffer_size(0)
             .max_message_size(Some(message_bytes_max))
             .max_frame_size(Some(message_bytes_max));
-        Self { context: WebSocketContext::new(Role::Server, Some(config)), awaits_pong: false }
-    }
-
-    /// Appends a ping to `responses`. Returns false instead if the last one has no pong yet.
-    pub fn ping(&mut self, responses: &mut Vec<u8>) -> bool {
-        let mut pipe = Pipe { input: &[], consumed: &mut 0, responses };
-        !std::mem::replace(&mut self.awaits_pong, true)
-            && self.context.write(&mut pipe, Message::Ping(PING.into())).is_ok()
+        Self { context: WebSocketContext::new(Role::Server, Some(config)) }
     }
 
     /// Reads the next message, advancing `consumed` in `input`. Control frames to send are appended to `responses`.
@@ -135,10 +169,6 @@ impl WebSocketCodec {
             return match self.context.read(&mut pipe) {
                 Ok(Message::Text(text)) => Received::Text(text.as_str().to_owned()),
                 Ok(Message::Binary(_)) => Received::Binary,
-                Ok(Message::Pong(payload)) => {
-                    self.awaits_pong &= payload != PING;
-                    continue;
-                }
                 Ok(_) => continue,
                 Err(Error::Io(error)) if error.kind() == ErrorKind::WouldBlock => {
                     self.context.flush(&mut pipe).ok(); // writing to a `Vec` cannot fail
@@ -205,19 +235,19 @@ mod tests {
 
     #[test]
     fn the_handshake_waits_for_the_complete_request_and_checks_its_key() {
-        assert!((0..REQUEST.len()).all(|length| handshake(&REQUEST[..length], |_| true).is_none()));
-        let result = handshake(REQUEST, |key| key == "key").expect("the request is complete");
-        assert_eq!((result.length, result.is_authenticated), (REQUEST.len(), Some(true)));
+        assert!((0..REQUEST.len()).all(|length| handshake(&REQUEST[..length], "", |_| true).is_none()));
+        let result = handshake(REQUEST, "", |key| key == "key").expect("the request is complete");
+        assert_eq!((result.length, result.is_authenticated), (REQUEST.len(), Ok(true)));
         assert!(result.response.starts_with(b"HTTP/1.1 101 "));
-        let refused = handshake(REQUEST, |_| false).expect("the request is complete");
-        assert_eq!(refused.is_authenticated, None);
+        let refused = handshake(REQUEST, "", |_| false).expect("the request is complete");
+        assert_eq!(refused.is_authenticated, Err("no_key"));
         assert!(refused.response.starts_with(b"HTTP/1.1 401 "));
     }
 
     #[test]
     fn the_refusal_of_another_version_names_the_supported_one() {
         let request = String::from_utf8_lossy(REQUEST).replace("Version: 13", "Version: 8");
-        let refused = handshake(request.as_bytes(), |_| true).expect("the request is complete");
+        let refused = handshake(request.as_bytes(), "", |_| true).expect("the request is complete");
         assert!(String::from_utf8_lossy(&refused.response).contains("\r\nSec-WebSocket-Version: 13\r\n"));
     }
 

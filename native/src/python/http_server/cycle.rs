@@ -97,10 +97,19 @@ impl Dispatcher {
             let Some(peer) = self.peers.get_mut(&id) else { continue };
             let stream = &mut peer.client.stream;
             // A closed transport raises on a write, even before it reports its end.
-            if !stream.output.is_empty() && !call_python(peer.is_closing.bind(py), ())?.is_truthy()? {
-                calls.push((peer.write.bind(py).clone(), (&stream.output[..],).into_pyobject(py)?));
+            if let Some([write, is_closing]) = &peer.transport
+                && !stream.output.is_empty()
+                && !call_python(is_closing.bind(py), ())?.is_truthy()?
+            {
+                calls.push((write.bind(py).clone(), (&stream.output[..],).into_pyobject(py)?));
             }
             stream.clear_output();
+            if take(&mut stream.has_shown_key) {
+                self.strangers.0.remove(id);
+            }
+            if let Some(reason) = stream.drop_reason.take() {
+                self.drops.add(&reason, peer.address);
+            }
             for event in stream.events.drain(..) {
                 calls.push(event_call(peer.protocol.bind(py), event)?);
             }
@@ -134,6 +143,7 @@ fn event_call<'py>(protocol: &Bound<'py, PyAny>, event: Event) -> PyResult<Call<
         Event::End => ("on_end", ().into_bound_py_any(py)),
         Event::Pause(is_paused) => ("on_pause", (is_paused,).into_bound_py_any(py)),
         Event::Close => ("on_close", ().into_bound_py_any(py)),
+        Event::Abort(resets) => ("on_abort", (resets,).into_bound_py_any(py)),
     };
     Ok((protocol.getattr(name)?, arguments?.cast_into()?))
 }

@@ -1,11 +1,9 @@
 //! A connection's HTTP requests. They are served one at a time, so each sees the effect of those before it.
 
-use super::{Context, Event, OrderEntry, Stream, recycle};
-use crate::websocket::VERSION_HEADER;
-use std::io::Write;
+use super::{Context, Event, LATE_REQUEST, OrderEntry, Stream, recycle};
+use crate::response::{Header, JSON, Response};
+use crate::websocket::{VERSION, is_valid_handshake};
 use std::mem::{replace, take};
-use tungstenite::handshake::derive_accept_key;
-use tungstenite::http::StatusCode;
 use web::limits::BODY_BYTES_MAX;
 use web::request::{BodyDecoder, Head, RequestError};
 use web::trading::batches::{Batch, Completion};
@@ -13,8 +11,8 @@ use web::trading::http_request::OrderHead;
 
 /// An order whose body takes longer than this passes to the application, which times it out.
 const INCOMPLETE_TIMEOUT_NS: i64 = 500_000_000;
-/// The length of a `Sec-WebSocket-Key`: 16 bytes in Base64.
-const WEBSOCKET_KEY_BYTES: usize = 24;
+/// The status that ends a connection whose request is late (RFC 9110, 15.5.9).
+const REQUEST_TIMEOUT: u16 = 408;
 
 /// The progress of the current request.
 enum Stage {
@@ -37,16 +35,30 @@ pub struct HttpClient {
     decoder: BodyDecoder,
     body: Vec<u8>,
     expects_continue: bool,
-    /// True if nothing has been received since the last response.
+    /// True if nothing has been received since the connection or the last response.
     is_idle: bool,
-    /// The time of the last response if idle, else that of the request's first byte.
+    has_responded: bool,
+    /// True if the connection is closed after the current response.
+    is_last: bool,
+    /// The time of the connection or of the last response, and then that of the request's first byte.
     since_ns: i64,
 }
 
 impl HttpClient {
     pub(super) fn new(now_ns: i64) -> Self {
         let (head, body, decoder) = (Head::default(), Vec::new(), BodyDecoder::Length(0));
-        Self { stage: Stage::Head, head, decoder, body, expects_continue: false, is_idle: true, since_ns: now_ns }
+        let (expects_continue, has_responded, is_last) = Default::default();
+        Self {
+            stage: Stage::Head,
+            head,
+            decoder,
+            body,
+            expects_continue,
+            is_idle: true,
+            has_responded,
+            is_last,
+            since_ns: now_ns,
+        }
     }
 
     /// Returns the head of the latest request.
@@ -64,9 +76,15 @@ impl HttpClient {
         matches!(self.stage, Stage::Venue(_))
     }
 
-    /// Returns for how long the connection has been idle, or its request incomplete; 0 if the delay is the gateway's.
-    pub fn silent_ns(&self, now_ns: i64) -> i64 {
-        if matches!(self.stage, Stage::Head) || !self.decoder.is_complete() { now_ns - self.since_ns } else { 0 }
+    /// Returns the time since which the connection has been idle or its request incomplete, unless the delay is the
+    /// gateway's.
+    pub(super) fn waiting_since_ns(&self, stream: &Stream) -> Option<i64> {
+        self.needs_input(stream).then_some(self.since_ns)
+    }
+
+    /// Returns true between a response and the next request.
+    pub(super) fn is_kept_alive(&self) -> bool {
+        self.is_idle && self.has_responded && self.decoder.is_complete()
     }
 
     pub(super) fn needs_input(&self, stream: &Stream) -> bool {
@@ -86,13 +104,12 @@ impl HttpClient {
             }
         };
         if !stream.is_closed && !matches!(self.stage, Stage::Responded) {
-            write_status(status, context, &mut stream.output);
-            if self.head.is_websocket() {
-                write!(stream.output, "{VERSION_HEADER}\r\n").ok();
-            }
-            let headers = "content-type: text/plain; charset=utf-8\r\nconnection: close";
-            write!(stream.output, "{headers}\r\ncontent-length: {}\r\n\r\n{text}", text.len()).ok();
+            let headers: [Header; 2] = [(b"content-type", b"text/plain; charset=utf-8"), VERSION];
+            let (headers, body) = (&headers[..if self.head.is_websocket() { 2 } else { 1 }], text.as_bytes());
+            Response { status, headers, body, omits_body: false, is_last: true }
+                .write(&context.date, &mut stream.output);
         }
+        stream.report("invalid_request");
         self.stage = Stage::Head;
         stream.close();
     }
@@ -131,8 +148,7 @@ impl HttpClient {
             }
             Stage::Responded => {
                 recycle(&mut self.body);
-                // A close amid the body would reset the connection, and lose the response (RFC 9112, 9.6).
-                if (is_complete || self.expects_continue) && !self.head.is_persistent() {
+                if self.is_last {
                     stream.close();
                 }
                 if is_complete {
@@ -151,13 +167,14 @@ impl HttpClient {
         }
         let Some(decoder) = stream.read(|input| self.head.parse(input))? else { return Ok(false) };
         self.decoder = decoder;
-        if self.head.is_websocket() && self.websocket_key().is_none() {
+        if self.head.is_websocket() && !is_valid_handshake(&self.head, decoder) {
             return Err(RequestError::Malformed);
         }
         self.expects_continue = self.head.is_http_1_1 && self.head.has_token("expect", "100-continue");
         stream.read(|input| self.decoder.decode(input, &mut self.body))?;
         self.stage = match OrderHead::read(&self.head).filter(|order| entry.route(&order.api_key).is_some()) {
             Some(order) => {
+                stream.has_shown_key = true;
                 self.request_body(stream);
                 Stage::OrderBody(order)
             }
@@ -183,7 +200,7 @@ impl HttpClient {
         match (completion, replace(&mut self.stage, Stage::Responded)) {
             (Completion::Response(status, body), _) => {
                 context.counts.add(status, context.now_ns - self.since_ns);
-                let headers: [(&[u8], &[u8]); 2] = [(b"content-type", b"application/json"), (b"retry-after", b"1")];
+                let headers: [Header; 2] = [JSON, (b"retry-after", b"1")];
                 self.respond(status, &headers[..if status == 503 { 2 } else { 1 }], &body, stream, context);
             }
             (Completion::Reserved(list), Stage::Venue(order)) => self.stage = Stage::Reserved(order, list),
@@ -200,45 +217,15 @@ impl HttpClient {
         stream: &mut Stream,
         context: &Context,
     ) {
-        (self.stage, self.is_idle, self.since_ns) = (Stage::Responded, true, context.now_ns);
+        (self.stage, self.is_idle, self.has_responded, self.since_ns) = (Stage::Responded, true, true, context.now_ns);
         if stream.is_closed {
             return;
         }
-        let (head, output) = (&self.head, &mut stream.output);
-        write_status(status, context, output);
-        for (name, value) in headers.iter().filter(|(name, _)| *name != b"content-length") {
-            [*name, b": ", *value, b"\r\n"].iter().for_each(|part| output.extend_from_slice(part));
+        if status == REQUEST_TIMEOUT {
+            stream.report(LATE_REQUEST);
         }
-        if !matches!(status, 204 | 304) {
-            write!(output, "content-length: {}\r\n", body.len()).ok();
-        }
-        let is_last = context.is_stopping || !head.is_persistent();
-        output.extend_from_slice(if is_last { b"connection: close\r\n\r\n" } else { b"\r\n" });
-        if head.method() != b"HEAD" {
-            output.extend_from_slice(body);
-        }
+        self.is_last = context.is_stopping || !self.head.is_persistent() || status == REQUEST_TIMEOUT;
+        let omits_body = self.head.method() == b"HEAD";
+        Response { status, headers, body, omits_body, is_last: self.is_last }.write(&context.date, &mut stream.output);
     }
-
-    /// Returns the key of a valid handshake (RFC 6455, 4.2.1).
-    fn websocket_key(&self) -> Option<&[u8]> {
-        let head = &self.head;
-        let is_valid =
-            head.method() == b"GET" && head.has_token("sec-websocket-version", "13") && self.decoder.is_complete();
-        let key = head.values("sec-websocket-key").next()?;
-        let is_base64 =
-            key.strip_suffix(b"==")?.iter().all(|byte| byte.is_ascii_alphanumeric() || b"+/".contains(byte));
-        (is_valid && is_base64 && key.len() == WEBSOCKET_KEY_BYTES).then_some(key)
-    }
-
-    pub(super) fn switch_protocols(&self, stream: &mut Stream, context: &Context) {
-        let accept = derive_accept_key(self.websocket_key().unwrap_or_default());
-        write_status(101, context, &mut stream.output);
-        let headers = "Upgrade: websocket\r\nConnection: Upgrade";
-        write!(stream.output, "{headers}\r\nSec-WebSocket-Accept: {accept}\r\n\r\n").ok();
-    }
-}
-
-fn write_status(status: u16, context: &Context, output: &mut Vec<u8>) {
-    let reason = StatusCode::from_u16(status).ok().and_then(|code| code.canonical_reason()).unwrap_or_default();
-    write!(output, "HTTP/1.1 {status} {reason}\r\ndate: {}\r\n", context.date).ok(); // writing to a `Vec` cannot fail
 }

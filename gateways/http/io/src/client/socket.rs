@@ -2,6 +2,7 @@
 //! their order when the application handles some of them.
 
 use super::{Context, Event, OrderEntry, Route, Stream};
+use crate::life_cycle::Expected;
 use crate::websocket::{Received, WebSocketCodec, append_frame};
 use std::collections::VecDeque;
 use tungstenite::protocol::frame::coding::CloseCode;
@@ -16,8 +17,8 @@ pub struct SocketClient {
     pub is_receiving: bool,
     /// Set while messages are order entry requests.
     pub route: Option<Route>,
-    /// Set to send a ping, or to end the connection if the last one has no pong.
-    pub is_ping_due: bool,
+    /// The silence after which the client is pinged.
+    pub(super) ping_ns: i64,
     codec: WebSocketCodec,
     /// Unprocessed messages, each with its time of arrival. `None` is a binary one.
     backlog: VecDeque<(Option<String>, i64)>,
@@ -28,11 +29,11 @@ pub struct SocketClient {
 }
 
 impl SocketClient {
-    pub(super) fn new() -> Self {
+    pub(super) fn new(ping_ns: i64) -> Self {
         Self {
             is_receiving: false,
             route: None,
-            is_ping_due: false,
+            ping_ns,
             codec: WebSocketCodec::with_sizes(READ_BUFFER_BYTES, BODY_BYTES_MAX),
             backlog: VecDeque::new(),
             backlog_bytes: 0,
@@ -48,13 +49,13 @@ impl SocketClient {
             stream.close();
         }
         while (!is_stopping && self.process(stream, entry, now_ns)) || self.decode(stream, now_ns) {}
-        if std::mem::take(&mut self.is_ping_due) && self.is_open(stream) && !self.codec.ping(&mut stream.output) {
-            self.close(CloseCode::Error.into(), "keepalive ping timeout", stream);
-            stream.close();
-        }
         if !self.is_open(stream) && self.backlog.is_empty() && std::mem::take(&mut self.is_receiving) {
             stream.events.push(Event::End);
         }
+    }
+
+    pub(super) fn expected(&self) -> Expected {
+        if self.has_sent_close { Expected::Close } else { Expected::Life { ping_ns: self.ping_ns } }
     }
 
     /// Returns true while the venue or the application has a request of this client.
@@ -132,6 +133,9 @@ impl SocketClient {
     pub fn close(&mut self, code: u16, reason: &str, stream: &mut Stream) {
         if self.is_open(stream) {
             self.codec.close(code, reason, &mut stream.output);
+            if !reason.is_empty() {
+                stream.report(reason);
+            }
         }
         (self.has_sent_close, self.backlog, self.backlog_bytes) = (true, VecDeque::new(), 0);
     }
