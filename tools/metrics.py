@@ -1,11 +1,14 @@
 """`seriatim metrics`: serve Prometheus metrics and a readiness check."""
 
+import itertools
 import json
 import re
 import socket
+import sys
 import time
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
 from socketserver import ThreadingMixIn
 from threading import Thread
 from typing import Any
@@ -17,8 +20,9 @@ from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Histo
 from prometheus_client.registry import Collector
 
 from seriatim._common.log import Log
+from seriatim._core.http_server import Strangers
 from seriatim.errors import ConfigError
-from seriatim.gateways.settings import address_of
+from seriatim.gateways.settings import BACKLOG, address_of
 from seriatim.metrics.counters import Count, counts, node_counts
 from seriatim.tools.options.service import service
 from seriatim.tools.options.shared import driver_option, option
@@ -31,6 +35,8 @@ log = Log("seriatim.metrics")
 LISTEN = "127.0.0.1:9464"
 POLL_S = 0.5
 REQUEST_TIMEOUT_S = 10
+CONNECTIONS_MAX = 64
+"""Each has a thread. Above this number, the address with the most loses its oldest."""
 """Time that an HTTP client has to send its request."""
 STUCK_S = 10.0
 """Silence after which a node counts as stuck. A healthy node stamps at least a tick every second."""
@@ -197,7 +203,31 @@ def application(aeron_dir: str) -> Callable[..., Any]:
 
 
 class _Server(ThreadingMixIn, WSGIServer):
-    daemon_threads = True
+    request_queue_size = BACKLOG
+
+    def server_activate(self) -> None:
+        self._strangers, self._numbers = Strangers(CONNECTIONS_MAX), itertools.count()
+        self._sockets: dict[int, socket.socket] = {}
+        super().server_activate()
+
+    def process_request(self, request: Any, client_address: Any) -> None:
+        self._sockets[number := next(self._numbers)] = request
+        if (evicted := self._strangers.add(number, client_address[0])) is not None:
+            with suppress(KeyError, OSError):  # its thread may just have ended
+                self._sockets[evicted].shutdown(socket.SHUT_RDWR)
+        Thread(target=self._serve, args=(number, client_address), daemon=True).start()
+
+    def _serve(self, number: int, client_address: Any) -> None:
+        try:
+            self.process_request_thread(self._sockets[number], client_address)
+        finally:
+            self._strangers.remove(number)
+            del self._sockets[number]
+
+    def handle_error(self, request: Any, client_address: Any) -> None:
+        """Print a traceback, unless the client has only left or timed out."""
+        if not isinstance(sys.exception(), OSError):
+            super().handle_error(request, client_address)
 
 
 class _Handler(WSGIRequestHandler):

@@ -28,6 +28,7 @@ from seriatim.gateways.grpc.response_watch import LEADER_CHECK_S, ResponseWatch
 from seriatim.gateways.grpc.routes import VenueRoutes
 from seriatim.gateways.grpc.settings import RELOADABLE, GrpcConfig
 from seriatim.gateways.settings import address_of, check_gateway_reload
+from seriatim.gateways.sockets import raise_open_file_limit
 from seriatim.metrics.counters import Counts
 
 log, throttled_log = Log("seriatim.grpc"), ThrottledLog("seriatim.grpc")
@@ -54,6 +55,7 @@ def server_options() -> list[tuple[str, int]]:
     return [
         ("grpc.max_receive_message_length", CARRIED_BYTES_MAX),
         ("grpc.so_reuseport", 0),  # a second gateway on the same port would take half of the clients
+        ("grpc.server_handshake_timeout_ms", round(LOGON_TIMEOUT_S * 1_000)),  # two minutes by default
         ("grpc.keepalive_time_ms", KEEPALIVE_MS),
         ("grpc.keepalive_timeout_ms", KEEPALIVE_MS),
         ("grpc.http2.ping_timeout_ms", KEEPALIVE_MS),  # newer releases of gRPC use this instead; a minute by default
@@ -77,6 +79,7 @@ def serve(
     `on_reloadable` receives a function that applies new settings or raises ConfigError. Call that function only from
     within `ended`.
     """
+    raise_open_file_limit()
     asyncio.run(_serve(config, ended, on_start, on_reloadable))
 
 

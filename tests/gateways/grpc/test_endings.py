@@ -2,6 +2,7 @@
 
 import asyncio
 import queue
+import socket
 import subprocess
 import sys
 import threading
@@ -19,6 +20,7 @@ from seriatim.config import ClientConfig
 from seriatim.engine import EventKind
 from seriatim.gateways.grpc import server
 from seriatim.gateways.grpc.settings import GrpcConfig
+from seriatim.gateways.settings import address_of
 from seriatim.recorder.follow import follow
 from seriatim.schemas import (
     Accepted,
@@ -143,3 +145,10 @@ def test_the_orders_of_a_client_that_hangs_are_cancelled(venue: SupervisedNode, 
                     wait_for(lambda: (events := follower.poll()) and EventKind.CANCELLED in events.rows["kind"])
             finally:
                 client.kill()
+
+
+def test_a_connection_without_a_handshake_is_closed(venue: SupervisedNode, monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.setattr(server, "LOGON_TIMEOUT_S", 0.2)
+    with serving(venue) as address, socket.create_connection(address_of(address), TIMEOUT_S) as silent:
+        while silent.recv(1 << 16):
+            pass
