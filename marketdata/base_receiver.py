@@ -1,5 +1,6 @@
 """The settings, streams and queries that the blocking and the asyncio receiver share."""
 
+import math
 import os
 import time
 from collections.abc import Sequence
@@ -26,7 +27,7 @@ from seriatim.marketdata.settings import (
     check_fixed_port_channel,
     publishers_of,
 )
-from seriatim.marketdata.streams import ReceiverStreams
+from seriatim.marketdata.streams import LAG_MAX_S, ReceiverStreams
 from seriatim.schemas import Side
 from seriatim.sequencer.service.driver_link import DriverLink
 from seriatim.sequencer.service.opening import ChannelOpenGuard
@@ -150,9 +151,19 @@ class BaseReceiver:
         return streams is None or streams.is_silent
 
     @property
+    def lag_s(self) -> float:
+        """The time since the messages applied so far were last known to be all that the venue had committed; infinite
+        at first. It goes by the freshest publisher, and is up to a heartbeat's interval too high.
+        """
+        if self._virtual_line is not None:
+            return 0.0 if self._virtual_line.is_live else math.inf
+        return self.books.native().lag_s
+
+    @property
     def is_current(self) -> bool:
-        """True if every book matches the venue's as far as the feed shows, and the feed is not silent."""
-        return self.books.is_all_current and not self.is_silent
+        """True if every book matches the venue's as of less than two seconds ago: see `lag_s`."""
+        is_complete = self.books.is_all_current and not self.is_silent
+        return is_complete and (self._virtual_line is not None or self.lag_s < LAG_MAX_S)
 
     def _has_become_current(self, deadline: float, timeout_s: float) -> bool:
         """Return `is_current`. Raises NoAnswer if that is false after the deadline."""
@@ -167,7 +178,9 @@ class BaseReceiver:
             return f"no media driver is running in {self._aeron_dir}"
         if self.is_silent:
             return f"no market data was received on {self._channel_names}"
-        return f"market data was received on {self._channel_names}, but not every book is complete yet"
+        if not self.books.is_all_current:
+            return f"market data was received on {self._channel_names}, but not every book is complete yet"
+        return f"the market data on {self._channel_names} lags the venue; see seriatim_publisher_feed_lag_seconds"
 
     @property
     def instruments(self) -> list[int]:

@@ -28,7 +28,15 @@ CHANNEL_TAKEN = (
 )
 PUBLISHING = ChannelUse(MARKET_STREAM, "market", ServiceTaken, CHANNEL_TAKEN)
 REQUEST_SERVICE = ChannelUse(REQUEST_STREAM, "market", ServiceTaken, CHANNEL_TAKEN)
-COUNTERS = ("public number", "public seq", "packets sent", "packets left out", "snapshot cycles", "requesters")
+COUNTERS = (
+    "public number",
+    "public seq",
+    "packets sent",
+    "packets left out",
+    "snapshot cycles",
+    "requesters",
+    "feed lag ns",
+)
 
 
 class Feed:
@@ -74,11 +82,11 @@ class Feed:
             worked |= sum(sender.poll(self._market) for sender in self._history_senders) > 0
         return self._requests.poll(self._history, self._market) or worked
 
-    def update_counters(self, seq: int) -> dict[str, int]:
+    def update_counters(self, seq: int, lag_ns: int) -> dict[str, int]:
         """Update the Aeron counters, and return the main ones for the status log line."""
         sent, dropped = (sum(getattr(outbox, name) for outbox in self._all_outboxes) for name in ("sent", "dropped"))
         cycles = min(cycle.done for cycle in self._snapshot_cycles)
-        values = (self._market.next_number - 1, seq, sent, dropped, cycles, self._requests.count)
+        values = (self._market.next_number - 1, seq, sent, dropped, cycles, self._requests.count, lag_ns)
         for counter, value in zip(self._counters, values, strict=True):
             counter.value = value
         return {"number": values[0], "sent": sent, "left_out": dropped, "requesters": self._requests.count}

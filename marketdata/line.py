@@ -132,6 +132,7 @@ class Line:
         batch, books = self._batch, self._books
         for _ in range(POLLS_MAX):
             if not self._messages.poll_batch(batch):
+                self.reader.note_empty()
                 return False
             sessions, start = batch.session_ids.tolist(), 0
             for index in sorted(map(sessions.index, filter(self.reader.add_session, set(sessions)))):
@@ -140,7 +141,7 @@ class Line:
                     books.native().require_proof()
                 start = index
             books.take(batch.data, batch.offsets[start:], batch.lengths[start:])
-            self.reader.note((batch.data, batch.offsets, batch.lengths), books.native().feed, time.monotonic())
+            self.reader.note((batch.data, batch.offsets, batch.lengths), books.native(), time.monotonic())
         return True
 
     def join_snapshots(self) -> None:

@@ -30,6 +30,7 @@ from seriatim.journal.format.layout import scan
 from seriatim.journal.format.run import Run
 from seriatim.journal.storage.bounds import last_block
 from seriatim.marketdata.feed import Feed, FeedOpener
+from seriatim.marketdata.journal_probe import JournalProbe
 from seriatim.marketdata.public_log import INDEX_SESSION, WORD, PublicLog, ServedPublicLog
 from seriatim.marketdata.replica import MarketReplica, Packets
 from seriatim.marketdata.settings import PublisherConfig, feed_of
@@ -211,8 +212,13 @@ class Publisher(LogBuilder[Feed]):
         config, committer = self.config, self._committer
         self._history = self._stack.enter_context(ServedPublicLog(config.log, committer.uncommitted))
         self._output = MarketOutput(
-            self._market._market, committer.backlog, config.heartbeat_interval_s, spins=config.low_latency
+            self._market._market,
+            committer.backlog,
+            config.heartbeat_interval_s,
+            index=self._follower.index,
+            spins=config.low_latency,
         )
+        self._probe = JournalProbe(config.journal, self._output, is_member=self._is_member_journal)
         self._sharing = ReplicaSharing(self._follower, self._output, self._reader, config.key)
         self._opener = FeedOpener(config, cluster_id, lambda: (self._market, self))
 
@@ -227,6 +233,7 @@ class Publisher(LogBuilder[Feed]):
             self._is_live = self._caught_up
             return False
         self._link.check()
+        self._probe.poll(is_on_ring=self._follower.is_on_ring)
         # A full disk does not affect receivers while packets can still be published and buffered in memory.
         is_stalled = self._is_stale or (self._committer.is_blocked and self._committer.backlog.is_full())
         self._heartbeat_due_s = self._output.maintain(sends_heartbeats=not is_stalled)
@@ -251,7 +258,7 @@ class Publisher(LogBuilder[Feed]):
     def _publish(self, lag: Lag) -> dict[str, Any]:
         """Update the counters, and return the fields for the status log line."""
         fallback: dict[str, int] = {"number": self.next_number - 1}
-        return self._link.attempt(lambda feed: feed.update_counters(lag.seq), fallback)
+        return self._link.attempt(lambda feed: feed.update_counters(lag.seq, self._output.lag_ns), fallback)
 
     def _idle(self, backoff_s: float) -> bool:
         """In low-latency mode, the thread that waits for the next block never sleeps."""

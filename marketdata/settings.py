@@ -99,8 +99,8 @@ class PublisherConfig:
     channels: Aeron channels on which it publishes: IPC, UDP unicast, multicast, or UDP with a control address.
     requests: Aeron channels on which it receives requests; empty to disable the request service.
     snapshot_interval_s: Interval between the starts of two snapshot cycles.
-    heartbeat_interval_s: Idle time after which a heartbeat announces the next number, so that receivers notice the
-        loss of the last message.
+    heartbeat_interval_s: Interval between heartbeats; at most 0.1 s while there are messages. A heartbeat carries the
+        feed's lag, and the next number, so that receivers notice the loss of the last message.
     low_latency: Spin when idle, which gives the lowest latency and occupies one core.
     key: The operator's key, which authenticates overrides in the journal. Receivers need none: the data is public.
     key_file: A file that holds the key, instead of `key`.

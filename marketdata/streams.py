@@ -19,6 +19,8 @@ log = Log("seriatim.receiver")
 
 RECOVERY_CHECK_S = 0.01
 """The interval at which requests are checked and retried while a live feed is incomplete."""
+LAG_MAX_S = 2.0
+"""The lag from which books are not current, as in the gateways."""
 REOPEN_S = 1.0
 """A line whose name is unknown, or that the driver has refused, is retried after this long."""
 
@@ -120,8 +122,8 @@ class ReceiverStreams:
             due_at = now + self._poll_lines()
             counts, now = self._books.received_counts, time.monotonic()
         has_received = self._check_feed(*counts, now)
-        silent_at = self._received_at + SILENCE_S
-        self.due_at = silent_at if now <= silent_at < due_at else due_at
+        stale_at = min(self._received_at + SILENCE_S, now + LAG_MAX_S - self._native_books.lag_s)
+        self.due_at = stale_at if now <= stale_at < due_at else due_at
         return has_received
 
     def _poll_lines(self) -> float:

@@ -41,6 +41,11 @@ class SimulatedReceiver(Receiver):
         """Always False."""
         return False
 
+    @property
+    def lag_s(self) -> float:
+        """Always 0."""
+        return 0.0
+
     def wait_until_current(self, timeout_s: float = 10.0) -> None:  # noqa: ARG002
         """Poll once, which brings the books up to date, and discard the updates."""
         self.poll()

@@ -19,6 +19,7 @@ mod health;
 mod hidden;
 mod history;
 mod incoming;
+pub mod lag;
 pub mod limits;
 mod listing;
 mod loading;

@@ -14,6 +14,18 @@ pub const REORDER_BYTES_MAX: usize = 64 << 20;
 /// packets are dropped, and snapshots older than the remainder become unusable.
 pub const HISTORY_BYTES_MAX: usize = 64 << 20;
 
+/// Lag from which books are stale. It is twenty heartbeats, and longer than an election.
+pub const LAG_MAX_NS: i64 = 2_000_000_000;
+
+/// Lag below which a gateway serves withdrawn books again. A lag near one limit would resend them with each heartbeat.
+pub const LAG_RECOVERED_NS: i64 = LAG_MAX_NS / 2;
+
+/// Resolution of a lag.
+pub const LAG_MARK_INTERVAL_NS: i64 = 20_000_000;
+
+/// Capacity for the marks from which a lag is measured: 20 s at full resolution. A longer lag is overestimated.
+pub const LAG_MARKS_MAX: usize = 1_024;
+
 /// Pause between two computations of an auction's indication, per displayed order in all books. Computing takes up to
 /// 30 ns per order, so auctions use at most 3 % of a publisher's time.
 pub const INDICATION_NS_PER_ORDER: i64 = 1_000;

@@ -287,6 +287,7 @@ def test_wait_until_current_polls_even_if_already_current(
     tmp_path: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
 ):
     monkeypatch.setattr("seriatim.marketdata.streams.SILENCE_S", 3_600.0)  # it stays current without a poll
+    monkeypatch.setattr("seriatim.marketdata.base_receiver.LAG_MAX_S", 3_600.0)
     with market(tmp_path, aeron_dir) as venue, Receiver(aeron_dir=aeron_dir) as receiver:
         venue.check(receiver)
         before = receiver.feed_state.next_number

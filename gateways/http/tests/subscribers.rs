@@ -38,7 +38,8 @@ struct MarketFixture {
     cache: MarketCache,
     registry: SubscriberRegistry,
     now_ns: i64,
-    received: u64,
+    /// The time up to which the published messages are complete.
+    complete_ns: i64,
     seq: u64,
     next_id: u64,
     events: Vec<Event>,
@@ -54,7 +55,7 @@ impl MarketFixture {
             cache: MarketCache::default(),
             registry: SubscriberRegistry::new(|text| Rc::from(text)),
             now_ns: START_NS,
-            received: 0,
+            complete_ns: 0,
             seq: 0,
             next_id: 1,
             events: Vec::new(),
@@ -104,13 +105,13 @@ impl MarketFixture {
             self.receiver.receive(0, &batch.bytes()[bounds.offset..][..bounds.length]);
         }
         self.packets.clear();
-        self.received += 1;
+        self.complete_ns = self.now_ns;
         self.poll();
     }
 
     /// Runs one duty cycle of the gateway.
     fn poll(&mut self) {
-        self.cache.follow(&mut self.receiver, self.received, self.now_ns);
+        self.cache.follow(&mut self.receiver, self.now_ns - self.complete_ns, self.now_ns);
         let view = MarketView { cache: &self.cache, book: self.receiver.book() };
         self.registry.poll(view, self.now_ns);
     }
@@ -376,6 +377,21 @@ fn books_are_cleared_while_the_feed_is_stale() {
     venue.now_ns += SECOND_NS;
     venue.publish();
     assert_eq!(client.read(&mut venue), 0, "nothing has changed");
+}
+
+#[test]
+fn books_that_were_cleared_for_lag_return_only_well_below_the_limit() {
+    let mut venue = MarketFixture::new();
+    let mut client = Client::new(&mut venue, &json!({"subscribe": ["OAK"]}));
+    for (lag_ms, phase) in
+        [(0, "continuous"), (1_900, "continuous"), (2_000, "unknown"), (1_900, "unknown"), (900, "continuous")]
+    {
+        venue.now_ns += 3 * SECOND_NS;
+        venue.complete_ns = venue.now_ns - lag_ms * 1_000_000;
+        venue.poll();
+        client.read(&mut venue);
+        assert_eq!(client.instruments["OAK"].phase, json!(phase), "at a lag of {lag_ms} ms");
+    }
 }
 
 #[test]

@@ -1,7 +1,9 @@
 //! Order books that one thread builds from the market data feed and others read.
 
 use marketdata::Receiver;
+use marketdata::lag::LagTracker;
 use messages::{ReadBuf, market_request_ended_codec};
+use sequencer_io::clock::steady_ns;
 use std::sync::Mutex;
 
 const HEADER_BYTES: usize = messages::message_header_codec::ENCODED_LENGTH;
@@ -24,6 +26,8 @@ pub struct FeedReceiver {
     pub ended: EndedRequest,
     /// Number of valid messages received from the followed feed, except those of a publisher that lags.
     pub received: u64,
+    /// Message numbers at which the feed has ended, by any publisher's report, on the steady clock.
+    pub lag: LagTracker,
 }
 
 /// A receiver behind its lock. It is held in an `Arc`, so that the receiving thread can share it with
@@ -31,6 +35,12 @@ pub struct FeedReceiver {
 pub type ReceiverHandle = Mutex<FeedReceiver>;
 
 impl FeedReceiver {
+    /// Returns the lag of the receiver's position; `i64::MAX` if it is unknown.
+    pub fn lag_ns(&mut self) -> i64 {
+        self.lag.advance(self.receiver.next_number());
+        self.lag.lag_ns(steady_ns())
+    }
+
     /// Processes one message from the stream `source`.
     pub fn receive(&mut self, source: u32, message: &[u8]) {
         if let Some(ended) = read_ended(message) {

@@ -8,6 +8,7 @@ mod every_rule;
 mod from_engine;
 mod hidden;
 mod hostile;
+mod lag;
 mod ledger;
 mod lost_pieces;
 mod rebuild;

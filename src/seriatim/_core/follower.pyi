@@ -128,7 +128,21 @@ class EventOutput:
 
 @final
 class MarketOutput:
-    def __new__(cls, market: Market, backlog: Backlog, heartbeat_interval_s: float, *, spins: bool) -> Self: ...
+    """`index` is that of the last block executed. Times are those of CLOCK_BOOTTIME."""
+
+    def __new__(
+        cls, market: Market, backlog: Backlog, heartbeat_interval_s: float, *, index: int, spins: bool
+    ) -> Self: ...
+    def mark_end(self, index: int, seen_ns: int) -> None:
+        """Record that the journal ended with this block at that time, as `Agent.follow` also does."""
+
+    def set_in_sync_until(self, time_ns: int) -> None:
+        """Set the time after which a member's journal may lack what its cluster has committed."""
+
+    @property
+    def lag_ns(self) -> int:
+        """The time since the executed blocks were last known to be all that the venue had committed."""
+
     def set_outboxes(self, outboxes: Sequence[Outbox]) -> None: ...
     def maintain(self, *, sends_heartbeats: bool) -> float:
         """Send queued packets, and a heartbeat if one is due, as `Agent.follow` also does. Return the seconds until

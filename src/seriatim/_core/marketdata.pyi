@@ -39,12 +39,15 @@ class LineReader:
     """The pollers of a receiver's line, by address, and the position of its publisher. The pollers must outlive it."""
 
     def __new__(cls, messages: int) -> Self: ...
+    def set_messages(self, poller: int) -> None: ...
     def set_responses(self, poller: int | None) -> None: ...
     def set_snapshots(self, poller: int | None) -> None: ...
     def add_session(self, session_id: int) -> bool:
         """Let `poll_current` apply this Aeron session's packets. Return True if the session is new."""
-    def note(self, packets: tuple[np.ndarray, np.ndarray, np.ndarray], feed: int | None, now: float) -> None:
-        """Advance the position by the packets of `feed` that the caller has applied itself."""
+    def note(self, packets: tuple[np.ndarray, np.ndarray, np.ndarray], books: Books, now: float) -> None:
+        """Take the position and the lag from packets that the caller has applied to `books` itself."""
+    def note_empty(self) -> None:
+        """Record that the caller has found no more packets."""
     @property
     def next_number(self) -> int: ...
     @property
@@ -85,6 +88,9 @@ class Books:
     @property
     def received(self) -> tuple[int, int]:
         """The numbers of packets from this feed and from others."""
+    @property
+    def lag_s(self) -> float:
+        """The lag of the position, by the packets that lines have noted; infinite if it is unknown."""
     @property
     def ended_request(self) -> tuple[int, int]:
         """The correlation id and the reason of the last request that has ended; zeros if none has."""

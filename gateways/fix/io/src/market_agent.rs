@@ -11,7 +11,7 @@ use fix::market::feed::Feed;
 use fix::session::dictionary::Dictionary;
 use fix::trading::instruments::MinimumsById;
 use gateways_io::acceptor::{AcceptedConnection, Acceptor};
-use gateways_io::books::{FeedReceiver, ReceiverHandle};
+use gateways_io::books::ReceiverHandle;
 use gateways_io::connection::READ_BYTES;
 use sequencer_io::clock::Clock;
 use sequencer_io::error::Error;
@@ -242,8 +242,8 @@ impl MarketAgent {
     /// writer, so nothing is sent here.
     fn refresh_books(&mut self, now_ns: i64) {
         let mut books = self.books.lock().unwrap_or_else(PoisonError::into_inner);
-        let FeedReceiver { receiver, received, .. } = &mut *books;
-        self.feed.apply_updates(receiver, *received, now_ns);
+        let (lag_ns, receiver) = (books.lag_ns(), &mut books.receiver);
+        self.feed.apply_updates(receiver, lag_ns, now_ns);
         for subscriber in self.connections.values_mut().filter_map(MarketConnection::subscriber) {
             subscriber.request_books(&self.feed, now_ns, &mut self.copy_requests);
         }

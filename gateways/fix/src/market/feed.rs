@@ -61,9 +61,9 @@ pub struct Feed {
 }
 
 impl Feed {
-    /// Starts a cycle with the updates that the receiver has applied since the last call. `packets_received` counts
-    /// everything that has arrived from the publisher.
-    pub fn apply_updates(&mut self, receiver: &mut Receiver, packets_received: u64, now_ns: i64) {
+    /// Starts a cycle with the updates that the receiver has applied since the last call. `lag_ns` is the lag of
+    /// its position.
+    pub fn apply_updates(&mut self, receiver: &mut Receiver, lag_ns: i64, now_ns: i64) {
         self.cycle += 1;
         self.changed.clear();
         self.rebuilt.clear();
@@ -74,7 +74,7 @@ impl Feed {
             self.dropped_trades += 1;
         }
         self.follow_listings(receiver.book());
-        self.health.update(receiver, packets_received, now_ns);
+        self.health.update(receiver, lag_ns, now_ns);
     }
 
     /// Copies the requested books. `book` must not have changed since [`Feed::apply_updates`].

@@ -58,17 +58,15 @@ fn feed_packets() -> [Vec<Vec<u8>>; 2] {
 struct Gateway {
     receiver: Receiver,
     feed: Feed,
-    cycles: u64,
     subscriber: Subscriber,
     sent: Vec<u8>,
 }
 
 impl Gateway {
     fn cycle(&mut self, packets: &[Vec<u8>], now_ns: i64) {
-        let (Self { receiver, feed, subscriber, cycles, sent }, mut requests) = (self, Vec::new());
+        let (Self { receiver, feed, subscriber, sent }, mut requests) = (self, Vec::new());
         packets.iter().for_each(|packet| receiver.receive(0, packet));
-        *cycles += 1;
-        feed.apply_updates(receiver, *cycles, now_ns);
+        feed.apply_updates(receiver, 0, now_ns);
         subscriber.request_books(feed, now_ns, &mut requests);
         feed.copy_books(receiver.book(), &mut requests);
         subscriber.tick(feed, now_ns);
@@ -87,7 +85,7 @@ impl Gateway {
 /// seconds.
 pub fn exchange(stream: &[u8], ends: &[usize], profile: &Profile) -> Vec<u8> {
     let (receiver, subscriber) = (Receiver::default(), Subscriber::new(profile, START_NS));
-    let mut gateway = Gateway { receiver, feed: Feed::default(), cycles: 0, subscriber, sent: Vec::new() };
+    let mut gateway = Gateway { receiver, feed: Feed::default(), subscriber, sent: Vec::new() };
     let [before, after] = FEED_PACKETS.with(Clone::clone);
     gateway.cycle(&before, START_NS);
     let mut consumed = 0;

@@ -51,7 +51,7 @@ pub struct MarketFixture {
     pub receiver: Receiver,
     pub feed: Feed,
     pub now_ns: i64,
-    packets_received: u64,
+    published_ns: i64,
     seq: u64,
     next_id: u64,
     events: Vec<Event>,
@@ -67,7 +67,7 @@ impl MarketFixture {
             receiver: Receiver::default(),
             feed: Feed::default(),
             now_ns: START_NS,
-            packets_received: 0,
+            published_ns: 0,
             seq: 0,
             next_id: 1,
             events: Vec::new(),
@@ -138,7 +138,7 @@ impl MarketFixture {
             self.receiver.receive(0, &batch.bytes()[bounds.offset..][..bounds.length]);
         }
         self.packets.clear();
-        self.packets_received += 1;
+        self.published_ns = self.now_ns;
     }
 
     pub fn wait(&mut self, wait_ns: i64) {
@@ -208,8 +208,8 @@ impl Client {
 
     /// Runs one duty cycle of the gateway, and returns the time of the next update if it is known.
     pub fn poll(&mut self, fixture: &mut MarketFixture, requests: &mut Vec<CopyRequest>) -> Option<i64> {
-        let MarketFixture { feed, receiver, packets_received, now_ns, .. } = fixture;
-        feed.apply_updates(receiver, *packets_received, *now_ns);
+        let MarketFixture { feed, receiver, published_ns, now_ns, .. } = fixture;
+        feed.apply_updates(receiver, *now_ns - *published_ns, *now_ns);
         self.subscriber.request_books(feed, *now_ns, requests);
         feed.copy_books(receiver.book(), requests);
         let next_ns = self.subscriber.poll(feed, *now_ns);

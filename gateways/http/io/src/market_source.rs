@@ -1,6 +1,6 @@
 //! The books that a gateway serves. One thread maintains them, and others read them.
 
-use gateways_io::books::{FeedReceiver, ReceiverHandle};
+use gateways_io::books::ReceiverHandle;
 use marketdata::HistorySnapshot;
 use sequencer_io::clock::steady_ns;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -31,8 +31,8 @@ impl MarketSource {
         let mut source = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let Source { books, cache, .. } = &mut *source;
         let mut books = books.lock().unwrap_or_else(PoisonError::into_inner);
-        let FeedReceiver { receiver, received, .. } = &mut *books;
-        cache.follow(receiver, *received, steady_ns());
+        let (lag_ns, receiver) = (books.lag_ns(), &mut books.receiver);
+        cache.follow(receiver, lag_ns, steady_ns());
         cache.load_history(snapshot, receiver);
     }
 
@@ -41,8 +41,8 @@ impl MarketSource {
         let mut source = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let Source { books, cache, generation } = &mut *source;
         let mut books = books.lock().unwrap_or_else(PoisonError::into_inner);
-        let FeedReceiver { receiver, received, .. } = &mut *books;
-        cache.follow(receiver, *received, steady_ns());
+        let (lag_ns, receiver) = (books.lag_ns(), &mut books.receiver);
+        cache.follow(receiver, lag_ns, steady_ns());
         read(MarketView { cache, book: receiver.book() }, *generation)
     }
 }

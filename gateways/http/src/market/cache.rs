@@ -30,15 +30,14 @@ pub struct MarketCache {
 }
 
 impl MarketCache {
-    /// Consumes the updates that the receiver has applied since the last call. `received` counts everything that has
-    /// arrived from the publisher.
-    pub fn follow(&mut self, receiver: &mut Receiver, received: u64, now_ns: i64) {
+    /// Consumes the updates that the receiver has applied since the last call. `lag_ns` is the lag of its position.
+    pub fn follow(&mut self, receiver: &mut Receiver, lag_ns: i64, now_ns: i64) {
         let seen = self.change_counter;
         receiver.updates().iter().for_each(|update| self.apply(update, receiver.book(), seen));
         receiver.drop_updates(receiver.updates().len());
         self.feed = receiver.feed().unwrap_or(0);
         self.number = receiver.next_number().saturating_sub(1);
-        self.health.update(receiver, received, now_ns);
+        self.health.update(receiver, lag_ns, now_ns);
         self.has_books |= self.health.is_current();
     }
 

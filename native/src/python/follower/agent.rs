@@ -14,6 +14,7 @@ use sequencer::limits::BLOCK_HEADER_BYTES;
 use sequencer::log::block::{SealedBlock, split};
 use sequencer::log::frame::SequencedFrame;
 use sequencer::replica::{LogPosition, Replica};
+use sequencer_io::clock::steady_ns;
 use sequencer_io::error::Error;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
@@ -95,7 +96,7 @@ impl Agent {
         }
         let span = Span::of(replica, first_seq, blocks.len());
         if let Some(run) = packets {
-            run.end(span);
+            run.end(span, replica.log_position().index);
         }
         if let Some(run) = events {
             run.end(span, replica, blocks);
@@ -107,6 +108,7 @@ impl Agent {
         let mut position = self.replica.get().lock().as_ref().ok_or_else(closed)?.log_position();
         let (mut run, mut block) = (Vec::new(), Vec::new());
         while !self.is_interrupted.load(Ordering::SeqCst) {
+            let (seen_ns, end_index) = (steady_ns(), ring.last_key());
             let can_continue = read_run(ring, &mut position, &mut run, &mut block);
             let outputs = self.when_resumed();
             if outputs.is_full() || (run.is_empty() && !can_continue) {
@@ -116,7 +118,11 @@ impl Agent {
                 self.execute_run(&outputs, &run)?;
             }
             let market = outputs.market.as_ref().map(Py::get);
-            let park = market.map_or(PARK_MAX, |output| output.lock().maintain().min(PARK_MAX));
+            let park = market.map_or(PARK_MAX, |output| {
+                let mut output = output.lock();
+                output.mark_end(end_index, seen_ns);
+                output.maintain().min(PARK_MAX)
+            });
             let spins = market.is_some_and(|output| output.spins);
             drop(outputs);
             if spins {

@@ -4,14 +4,19 @@ use super::outbox::OutboxHandle;
 use super::records::{Backlog, RecordQueue, SealedRecord, Span};
 use crate::python::call::lock;
 use crate::python::marketdata::{Market, MarketHandle};
-use marketdata::packet::{ALIGNMENT, HEADER_BYTES};
+use marketdata::lag::{HEARTBEAT_BYTES, LagReport, LagTracker};
+use marketdata::limits::LAG_MAX_NS;
+use marketdata::packet::ALIGNMENT;
 use pyo3::prelude::*;
+use sequencer_io::clock::steady_ns;
 use std::mem::take;
 use std::sync::{Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
 /// The pseudo-session under which the public log indexes message numbers.
 const INDEX_SESSION: u32 = 0;
+/// The longest interval between heartbeats while there are messages, because only heartbeats carry the lag.
+const BUSY_HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 
 #[pyclass(frozen, module = "seriatim._core.follower")]
 pub struct MarketOutput {
@@ -31,13 +36,18 @@ struct State {
     first_number: Option<u64>,
     outboxes: Vec<Py<OutboxHandle>>,
     sends_heartbeats: bool,
-    sent_at: Option<Instant>,
+    heartbeat_at: Option<Instant>,
+    /// True if messages were sent since the last heartbeat was due.
+    is_busy: bool,
+    /// The executed blocks against the journal's end, on the steady clock.
+    lag: LagTracker,
+    /// The time after which a member's journal may lack what its cluster has committed.
+    in_sync_until_ns: Option<i64>,
 }
 
 impl State {
     fn send<'a>(&mut self, packets: impl Iterator<Item = &'a [u8]> + Clone) {
         self.outboxes.iter().for_each(|outbox| outbox.get().send_all(packets.clone()));
-        self.sent_at = Some(Instant::now());
     }
 
     fn seal(&mut self, backlog: &Backlog) {
@@ -63,19 +73,33 @@ impl LockedOutput<'_> {
         MarketRun { state: &mut self.1, backlog, first_number: market.packets.next_number(), market }
     }
 
+    /// Records that the journal ended with block `index` at `seen_ns`.
+    pub fn mark_end(&mut self, index: u64, seen_ns: i64) {
+        let time_ns = self.1.in_sync_until_ns.map_or(seen_ns, |until_ns| until_ns.min(seen_ns));
+        self.1.lag.mark(index, time_ns);
+    }
+
     /// Sends queued packets, and a heartbeat if one is due. Returns the time until the next call is due.
     pub fn maintain(&mut self) -> Duration {
-        let (interval, state) = (self.0.heartbeat_interval, &mut *self.1);
-        let mut due_in = state.sent_at.map_or(Duration::ZERO, |at| interval.saturating_sub(at.elapsed()));
+        let interval = self.0.heartbeat_interval;
+        let interval = if self.1.is_busy { interval.min(BUSY_HEARTBEAT_INTERVAL) } else { interval };
+        let mut due_in = self.1.heartbeat_at.map_or(Duration::ZERO, |at| interval.saturating_sub(at.elapsed()));
         if due_in.is_zero() {
-            due_in = interval;
-            if state.sends_heartbeats {
-                let mut packet = [0; HEADER_BYTES];
-                self.0.market.get().lock().packets.heartbeat(&mut packet);
-                state.send([&packet[..]].into_iter());
-            }
+            (due_in, self.1.heartbeat_at) = (interval, Some(Instant::now()));
+            self.send_heartbeat();
         }
-        state.outboxes.iter().filter_map(|outbox| outbox.get().retry()).fold(due_in, Duration::min)
+        self.1.outboxes.iter().filter_map(|outbox| outbox.get().retry()).fold(due_in, Duration::min)
+    }
+
+    /// A publisher that lags and has no messages falls silent, because receivers of earlier releases notice only that.
+    fn send_heartbeat(&mut self) {
+        let (state, mut heartbeat, uptime_ns) = (&mut *self.1, [0; HEARTBEAT_BYTES], steady_ns());
+        let (lag_ns, is_busy) = (state.lag.lag_ns(uptime_ns), take(&mut state.is_busy));
+        if state.sends_heartbeats && (is_busy || lag_ns < LAG_MAX_NS) {
+            self.0.market.get().lock().packets.heartbeat(heartbeat.first_chunk_mut().expect("it begins with a header"));
+            LagReport { lag_ns, uptime_ns }.write(&mut heartbeat);
+            state.send([&heartbeat[..]].into_iter());
+        }
     }
 }
 
@@ -89,9 +113,11 @@ pub struct MarketRun<'a> {
 
 impl MarketRun<'_> {
     /// Publishes the packets of the blocks just executed.
-    pub fn end(mut self, span: Option<Span>) {
+    pub fn end(mut self, span: Option<Span>, last_index: u64) {
         let (state, packets) = (self.state, self.market.packets.close());
+        state.lag.advance(last_index);
         if !packets.bounds().is_empty() {
+            state.is_busy = true;
             state.send(packets.bounds().iter().map(|packet| &packets.bytes()[packet.offset..][..packet.length]));
             state.first_number.get_or_insert(self.first_number);
             state.packets.extend_from_slice(packets.bytes());
@@ -120,11 +146,27 @@ impl MarketOutput {
 #[pymethods]
 impl MarketOutput {
     #[new]
-    #[pyo3(signature = (market, backlog, heartbeat_interval_s, *, spins))]
-    fn new(market: Py<MarketHandle>, backlog: Py<Backlog>, heartbeat_interval_s: f64, spins: bool) -> Self {
+    #[pyo3(signature = (market, backlog, heartbeat_interval_s, *, index, spins))]
+    fn new(market: Py<MarketHandle>, backlog: Py<Backlog>, heartbeat_interval_s: f64, index: u64, spins: bool) -> Self {
         let heartbeat_interval = Duration::try_from_secs_f64(heartbeat_interval_s).unwrap_or(Duration::MAX);
         market.get().lock().is_live = true;
-        Self { market, backlog, heartbeat_interval, spins, state: Mutex::default() }
+        let mut state = State::default();
+        state.lag.advance(index);
+        state.lag.mark(index, steady_ns() - LAG_MAX_NS); // stale, until it has seen the journal's end and reached it
+        Self { market, backlog, heartbeat_interval, spins, state: Mutex::new(state) }
+    }
+
+    fn mark_end(&self, py: Python<'_>, index: u64, seen_ns: i64) {
+        py.detach(|| self.lock().mark_end(index, seen_ns));
+    }
+
+    fn set_in_sync_until(&self, py: Python<'_>, time_ns: i64) {
+        py.detach(|| lock(&self.state).in_sync_until_ns = Some(time_ns));
+    }
+
+    #[getter]
+    fn lag_ns(&self, py: Python<'_>) -> i64 {
+        py.detach(|| lock(&self.state).lag.lag_ns(steady_ns()))
     }
 
     fn set_outboxes(&self, py: Python<'_>, outboxes: Vec<Py<OutboxHandle>>) {

@@ -6,8 +6,10 @@ use crate::python::call::lock;
 use aeron_io::sys::{
     AERON_PUBLICATION_ADMIN_ACTION, AERON_PUBLICATION_BACK_PRESSURED, AERON_PUBLICATION_NOT_CONNECTED,
 };
+use marketdata::lag::LagReport;
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
+use sequencer_io::clock::steady_ns;
 use std::collections::VecDeque;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
@@ -26,6 +28,8 @@ pub struct Outbox {
     publication: NativePublication,
     queue: VecDeque<Vec<u8>>,
     queued_bytes: usize,
+    /// Brings a queued message up to date before it is offered.
+    renew: fn(&mut [u8]),
     /// The start of the present back pressure.
     stalled_at: Option<Instant>,
     sent: usize,
@@ -42,8 +46,8 @@ impl Outbox {
         // SAFETY: the Python caller holds the publication, and so its gate, during this call.
         let publication = unsafe { NativePublication::new(gate_address) };
         let publication = publication.ok_or_else(|| PyValueError::new_err("expected a publication"))?;
-        let (queue, stalled_at) = (VecDeque::new(), None);
-        Ok(Self { publication, queue, queued_bytes: 0, stalled_at, sent: 0, woken_for: 0, dropped: 0, refusal: 0 })
+        let (queue, queued_bytes, stalled_at, sent, woken_for, dropped, refusal) = Default::default();
+        Ok(Self { publication, queue, queued_bytes, renew: |_| {}, stalled_at, sent, woken_for, dropped, refusal })
     }
 
     /// Sends or queues a message. Call [`Outbox::flush`] after the last one.
@@ -57,7 +61,8 @@ impl Outbox {
 
     /// Sends queued messages, and wakes the subscribers. Returns true if none remains.
     pub fn flush(&mut self) -> bool {
-        while let Some(message) = self.queue.pop_front() {
+        while let Some(mut message) = self.queue.pop_front() {
+            (self.renew)(&mut message);
             if !self.offer(&message) {
                 self.queue.push_front(message);
                 break;
@@ -119,7 +124,8 @@ impl OutboxHandle {
 impl OutboxHandle {
     #[new]
     fn new(gate_address: usize) -> PyResult<Self> {
-        Ok(Self(Mutex::new(Outbox::new(gate_address)?)))
+        let renew = |message: &mut [u8]| LagReport::renew(message, steady_ns());
+        Ok(Self(Mutex::new(Outbox { renew, ..Outbox::new(gate_address)? })))
     }
 
     fn send(&self, py: Python<'_>, data: Buffer<'_, u8>, offsets: Buffer<'_, u64>, lengths: Buffer<'_, u64>) {

@@ -171,6 +171,14 @@ impl Books {
     }
 
     #[getter]
+    fn lag_s(&self, py: Python<'_>) -> f64 {
+        match self.with(py, FeedReceiver::lag_ns) {
+            i64::MAX => f64::INFINITY,
+            lag_ns => lag_ns as f64 / 1e9,
+        }
+    }
+
+    #[getter]
     fn ended_request(&self, py: Python<'_>) -> (u64, u8) {
         self.with(py, |feed| (feed.ended.correlation_id, feed.ended.reason))
     }

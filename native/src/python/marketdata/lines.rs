@@ -3,8 +3,11 @@
 use super::books::{Books, Packets, split};
 use crate::aeron::poll_in_place;
 use crate::python::call::lock;
+use gateways_io::books::FeedReceiver;
+use marketdata::lag::ReportClock;
 use marketdata::packet::Packet;
 use pyo3::prelude::*;
+use sequencer_io::clock::steady_ns;
 use std::sync::Mutex;
 
 /// Maximum polls per stream and duty cycle, so that a receiver that lags still serves its other streams.
@@ -13,7 +16,7 @@ const POLLS_MAX: usize = 16;
 #[pyclass(frozen, module = "seriatim._core.marketdata")]
 pub struct LineReader {
     /// The addresses of the pollers of the line's subscriptions.
-    messages: usize,
+    messages: Mutex<usize>,
     snapshots: Mutex<Option<usize>>,
     responses: Mutex<Option<usize>>,
     publisher: Mutex<Publisher>,
@@ -24,12 +27,18 @@ struct Publisher {
     sessions: Vec<i32>,
     next_number: u64,
     received_at: f64,
+    clock: ReportClock,
 }
 
 impl Publisher {
-    fn note(&mut self, packet: &[u8], feed: Option<u64>, now: f64) {
-        if let Some(packet) = Packet::read(packet).filter(|packet| Some(packet.feed) == feed) {
+    /// Notes a message that `feed` has received. `now` is Python's monotonic time, and `now_ns` the steady clock's.
+    fn note(&mut self, message: &[u8], feed: &mut FeedReceiver, now: f64, now_ns: i64) {
+        if let Some(packet) = Packet::read(message).filter(|packet| Some(packet.feed) == feed.receiver.feed()) {
             (self.next_number, self.received_at) = (packet.next_number(), now);
+            if let Some(time_ns) = self.clock.end_time_ns(message, &packet, feed.receiver.next_number(), now_ns) {
+                feed.lag.advance(feed.receiver.next_number());
+                feed.lag.mark(packet.next_number(), time_ns);
+            }
         }
     }
 }
@@ -38,8 +47,13 @@ impl Publisher {
 impl LineReader {
     #[new]
     fn new(messages: usize) -> Self {
-        let publisher = Mutex::new(Publisher { sessions: Vec::new(), next_number: 0, received_at: f64::NEG_INFINITY });
-        Self { messages, snapshots: Mutex::default(), responses: Mutex::default(), publisher }
+        let (sessions, next_number, clock) = Default::default();
+        let publisher = Mutex::new(Publisher { sessions, next_number, received_at: f64::NEG_INFINITY, clock });
+        Self { messages: Mutex::new(messages), snapshots: Mutex::default(), responses: Mutex::default(), publisher }
+    }
+
+    fn set_messages(&self, poller: usize) {
+        *lock(&self.messages) = poller;
     }
 
     fn set_snapshots(&self, poller: Option<usize>) {
@@ -57,10 +71,17 @@ impl LineReader {
         is_new
     }
 
-    fn note(&self, packets: Packets<'_>, feed: Option<u64>, now: f64) -> PyResult<()> {
-        let (packets, mut publisher) = (split(&packets)?, lock(&self.publisher));
-        packets.for_each(|packet| publisher.note(packet, feed, now));
+    fn note(&self, py: Python<'_>, packets: Packets<'_>, books: &Books, now: f64) -> PyResult<()> {
+        let (packets, now_ns) = (split(&packets)?, steady_ns());
+        py.detach(|| {
+            let (mut feed, mut publisher) = (lock(&books.0), lock(&self.publisher));
+            packets.for_each(|packet| publisher.note(packet, &mut feed, now, now_ns));
+        });
         Ok(())
+    }
+
+    fn note_empty(&self) {
+        lock(&self.publisher).clock.on_empty(steady_ns());
     }
 
     #[getter]
@@ -77,18 +98,20 @@ impl LineReader {
 #[pyfunction]
 pub fn poll_current(py: Python<'_>, books: &Books, lines: Vec<Py<LineReader>>, now: f64) -> Option<(u64, u64)> {
     py.detach(|| {
+        let now_ns = steady_ns();
         for line in lines.iter().map(Py::get) {
             drain(|| {
                 let (mut feed, mut publisher) = (lock(&books.0), lock(&line.publisher));
-                poll(line.messages, |session_id, packet| {
+                poll(*lock(&line.messages), |session_id, packet| {
                     let is_known = publisher.sessions.contains(&session_id);
                     if is_known {
                         feed.receive(0, packet);
-                        publisher.note(packet, feed.receiver.feed(), now);
+                        publisher.note(packet, &mut feed, now, now_ns);
                     }
                     is_known
                 })
             })?;
+            lock(&line.publisher).clock.on_empty(now_ns);
         }
         let feed = lock(&books.0);
         let counts = feed.receiver.is_all_current().then(|| (feed.received, feed.receiver.counts().foreign))?;
