@@ -2,7 +2,7 @@
 
 import os
 import time
-from contextlib import ExitStack, closing, suppress
+from contextlib import ExitStack, suppress
 
 from seriatim._core.marketdata import LineReader
 from seriatim._core.route import response_channel
@@ -27,14 +27,20 @@ POLLS_MAX = 16
 """Maximum batches per stream and duty cycle, so that a receiver that lags still serves its other streams."""
 TERM_BYTES = 64 << 10
 """The term length of the request stream. Requests are few and small."""
+UDP_RESTING_TIMEOUT_NS = 60_000_000_000
+"""Stands in for `rejoin=false`, which on UDP conflicts with other subscriptions to the address, and also keeps a stream
+away after a network fault. It is finite because those other subscriptions inherit it.
+"""
 REFUSALS = MarketRequestEnd.GONE, MarketRequestEnd.FAILED, MarketRequestEnd.UNSUPPORTED_VERSION
 
 
 def subscriber_channel(uri: str) -> Channel:
     """Return a publisher's channel with a subscriber's defaults. It is untethered, so that a receiver that does not
-    read is evicted and does not delay the others.
+    read is evicted, and the driver leaves its return to `Line.rejoin`.
     """
-    channel = with_eviction(Channel.parse(uri)).with_defaults(tether=False)
+    channel = with_eviction(Channel.parse(uri), UDP_RESTING_TIMEOUT_NS).with_defaults(tether=False)
+    if channel.media == "ipc":
+        return channel.with_defaults(rejoin=False)
     if "control" in channel.parameters and "endpoint" not in channel.parameters:
         return channel.with_defaults(**Channel.parse(response_channel(uri)).parameters)
     return channel
@@ -59,8 +65,11 @@ class Line:
         self._aeron = aeron
         self._snapshots: Subscription | None = None
         self._requests: ExclusivePublication | None = None
+        self._interrupted: set[int] = set()
+        """The ids of the streams whose subscription has lost an image."""
         with ExitStack() as stack:
-            self._messages = stack.enter_context(closing(aeron.add_subscription(self.channel, MARKET_STREAM)))
+            self._messages = self._subscribe(MARKET_STREAM)
+            stack.callback(lambda: self._messages.close())  # noqa: PLW0108  (`rejoin` replaces it)
             self.reader = LineReader(self._messages._poller_address)
             self._request_stack = stack.enter_context(ExitStack())
             if lookups.requests is not None:
@@ -72,6 +81,33 @@ class Line:
         self._is_open = True
         self.has_refused = False
         """True if the publisher cannot retransmit what was requested last."""
+
+    def _subscribe(self, stream: int) -> Subscription:
+        interrupted = self._interrupted
+        subscription = self._aeron.add_subscription(
+            self.channel, stream, on_unavailable_image=lambda _: interrupted.add(stream)
+        )
+        interrupted.discard(stream)
+        return subscription
+
+    def _has_lost(self, stream: Subscription | None) -> bool:
+        return stream is not None and stream.stream_id in self._interrupted and not stream.is_connected
+
+    @property
+    def is_evicted(self) -> bool:
+        """True if the driver has evicted one of the line's subscriptions. The end of its publisher looks the same."""
+        return bool(self._interrupted) and (self._has_lost(self._messages) or self._has_lost(self._snapshots))
+
+    def rejoin(self) -> None:
+        """Replace the subscriptions that were evicted. May block."""
+        with suppress(RegistrationError):  # as while this host has no route; it then remains evicted
+            if self._has_lost(evicted := self._messages):
+                self._messages = self._subscribe(MARKET_STREAM)
+                self.reader.set_messages(self._messages._poller_address)
+                evicted.close()
+            if self._has_lost(self._snapshots):
+                self.leave_snapshots()
+                self.join_snapshots()
 
     def _open_requests(self, lookup: Lookup) -> None:
         """Open the streams of requests and responses, in place of any earlier ones."""
@@ -147,7 +183,7 @@ class Line:
     def join_snapshots(self) -> None:
         """Subscribe to the snapshot cycle, unless the line has it. May block."""
         if self._snapshots is None:
-            self._snapshots = self._aeron.add_subscription(self.channel, SNAPSHOT_STREAM)
+            self._snapshots = self._subscribe(SNAPSHOT_STREAM)
             self.reader.set_snapshots(self._snapshots._poller_address)
 
     def leave_snapshots(self) -> None:

@@ -28,9 +28,9 @@ class Receiver(BaseReceiver, Closeable):
     current while any publisher is current, and can request retransmissions and snapshots from any of them.
 
     Receivers with the same media driver and channel share a buffer. One that holds it up for 200 ms is evicted, and
-    recovers after about a second. On UDP these timeouts override the driver's, so set longer ones in `channel`:
-    `|untethered-window-limit-timeout=5s|untethered-resting-timeout=2s`. With `|reliable=false` the receiver requests
-    all lost packets itself, and beside `control`, `|endpoint=HOST:0` chooses the interface.
+    rejoins once it is polled again. On UDP that timeout overrides the driver's, so set a longer one in `channel`:
+    `|untethered-window-limit-timeout=5s`. With `|reliable=false` the receiver requests all lost packets itself, and
+    beside `control`, `|endpoint=HOST:0` chooses the interface.
 
     Raises ConfigError for invalid arguments, or if no media driver is running.
     """

@@ -13,12 +13,15 @@ from seriatim.errors import FeedChanged
 from seriatim.marketdata.books import Books
 from seriatim.marketdata.line import SILENCE_S, Line, LineLookups
 from seriatim.marketdata.recovery import GapRecovery
+from seriatim.marketdata.rejoin import RejoinPolicy
 from seriatim.marketdata.settings import ReceiverChannels
 
 log = Log("seriatim.receiver")
 
 RECOVERY_CHECK_S = 0.01
-"""The interval at which requests are checked and retried while a live feed is incomplete."""
+"""The interval at which requests are checked and retried while a live feed is incomplete, and of the polls of a
+receiver that is evicted.
+"""
 LAG_MAX_S = 2.0
 """The lag from which books are not current, as in the gateways."""
 REOPEN_S = 1.0
@@ -43,6 +46,7 @@ class ReceiverStreams:
         self._reopen_at = 0.0
         self._open_first_lines()
         self._recovery = GapRecovery(books, self.lines, requests_sent)
+        self._rejoin = RejoinPolicy()
         self._received, self._foreign = books.received_counts  # messages of this feed, and of others
         self._received_at = time.monotonic()
         self._has_received = False
@@ -57,12 +61,17 @@ class ReceiverStreams:
             raise next(iter(self._refusals.values()))
 
     def open_lines(self) -> None:
-        """Open the missing lines, and replace the outdated ones. Waits for the driver, but for no name lookup."""
+        """Open the missing lines, replace the outdated ones, and rejoin after an eviction. Waits for the driver, but
+        for no name lookup.
+        """
         working = [line.channels for line in self.lines if line.check_flows()]
         if time.monotonic() >= self._reopen_at:
             covered = working + [each.channels for each in self._unopened]
             self._unopened += [LineLookups(each) for each in self._channels if each not in covered]
         self._open_resolved()
+        if self._rejoin.try_rejoin(time.monotonic()):
+            for line in self.lines:
+                line.rejoin()
 
     def _open_resolved(self) -> None:
         for lookups in [each for each in self._unopened if all(lookup.is_done for lookup in each.all)]:
@@ -133,12 +142,14 @@ class ReceiverStreams:
         needs_snapshots = not books.is_all_current
         backlogs += sum(line.poll_snapshots(are_needed=needs_snapshots) for line in lines)
         backlogs += self._recovery.poll()
-        is_current = books.is_all_current
-        if is_current and getattr(books.take, "__func__", None) is Books.take:  # an override must see every packet
+        is_current, is_evicted = books.is_all_current, any(line.is_evicted for line in lines)
+        self._rejoin.on_poll(time.monotonic(), is_evicted=is_evicted)
+        is_observed = getattr(books.take, "__func__", None) is not Books.take  # an override must see every packet
+        if is_current and not (is_evicted or is_observed):
             self._readers = [line.reader for line in lines]
         if backlogs:
             return 0.0
-        return RECOVERY_CHECK_S if not is_current and any(line.is_live for line in lines) else math.inf
+        return RECOVERY_CHECK_S if is_evicted or (not is_current and any(line.is_live for line in lines)) else math.inf
 
     def _check_feed(self, received: int, foreign: int, now: float) -> bool:
         if received != self._received:
