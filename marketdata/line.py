@@ -2,13 +2,22 @@
 
 import os
 import time
+from collections.abc import Callable
 from contextlib import ExitStack, suppress
 
-from seriatim._core.marketdata import LineReader
+from seriatim._core.marketdata import LineReader, close_on_loss
 from seriatim._core.route import response_channel
 from seriatim._transport.lookup import Lookup
 from seriatim._transport.response_stream import subscribe_to_responses
-from seriatim.aeron import Aeron, Channel, ExclusivePublication, MessageBatch, RegistrationError, Subscription
+from seriatim.aeron import (
+    Aeron,
+    Channel,
+    ClosedError,
+    ExclusivePublication,
+    MessageBatch,
+    RegistrationError,
+    Subscription,
+)
 from seriatim.config import IPC
 from seriatim.marketdata.books import Books, Gap
 from seriatim.marketdata.outbox import with_eviction
@@ -27,23 +36,28 @@ POLLS_MAX = 16
 """Maximum batches per stream and duty cycle, so that a receiver that lags still serves its other streams."""
 TERM_BYTES = 64 << 10
 """The term length of the request stream. Requests are few and small."""
-UDP_RESTING_TIMEOUT_NS = 60_000_000_000
-"""Stands in for `rejoin=false`, which on UDP conflicts with other subscriptions to the address, and also keeps a stream
-away after a network fault. It is finite because those other subscriptions inherit it.
-"""
 REFUSALS = MarketRequestEnd.GONE, MarketRequestEnd.FAILED, MarketRequestEnd.UNSUPPORTED_VERSION
 
 
 def subscriber_channel(uri: str) -> Channel:
     """Return a publisher's channel with a subscriber's defaults. It is untethered, so that a receiver that does not
-    read is evicted, and the driver leaves its return to `Line.rejoin`.
+    read is evicted. It does not set `rejoin=false`: Aeron 1.54's driver then frees the evicted subscription's counter a
+    second time when that is closed, whoever has it by then.
     """
-    channel = with_eviction(Channel.parse(uri), UDP_RESTING_TIMEOUT_NS).with_defaults(tether=False)
-    if channel.media == "ipc":
-        return channel.with_defaults(rejoin=False)
+    channel = with_eviction(Channel.parse(uri)).with_defaults(tether=False)
     if "control" in channel.parameters and "endpoint" not in channel.parameters:
         return channel.with_defaults(**Channel.parse(response_channel(uri)).parameters)
     return channel
+
+
+def _unless_closed(subscription: Subscription, call: Callable[[], bool]) -> bool:
+    """Return the result of `call`, or False if the subscription has closed itself, which it may do at any moment."""
+    try:
+        return call()
+    except ClosedError:
+        if subscription.closed:
+            return False
+        raise
 
 
 class LineLookups:
@@ -65,8 +79,6 @@ class Line:
         self._aeron = aeron
         self._snapshots: Subscription | None = None
         self._requests: ExclusivePublication | None = None
-        self._interrupted: set[int] = set()
-        """The ids of the streams whose subscription has lost an image."""
         with ExitStack() as stack:
             self._messages = self._subscribe(MARKET_STREAM)
             stack.callback(lambda: self._messages.close())  # noqa: PLW0108  (`rejoin` replaces it)
@@ -83,31 +95,29 @@ class Line:
         """True if the publisher cannot retransmit what was requested last."""
 
     def _subscribe(self, stream: int) -> Subscription:
-        interrupted = self._interrupted
-        subscription = self._aeron.add_subscription(
-            self.channel, stream, on_unavailable_image=lambda _: interrupted.add(stream)
-        )
-        interrupted.discard(stream)
+        """The subscription closes itself when it is evicted, or else the driver would return it while nobody reads."""
+        subscription = self._aeron.add_subscription(self.channel, stream)
+        close_on_loss(subscription._gate.address)
         return subscription
-
-    def _has_lost(self, stream: Subscription | None) -> bool:
-        return stream is not None and stream.stream_id in self._interrupted and not stream.is_connected
 
     @property
     def is_evicted(self) -> bool:
         """True if the driver has evicted one of the line's subscriptions. The end of its publisher looks the same."""
-        return bool(self._interrupted) and (self._has_lost(self._messages) or self._has_lost(self._snapshots))
+        return self._messages.closed or (self._snapshots is not None and self._snapshots.closed)
 
     def rejoin(self) -> None:
         """Replace the subscriptions that were evicted. May block."""
         with suppress(RegistrationError):  # as while this host has no route; it then remains evicted
-            if self._has_lost(evicted := self._messages):
+            if self._messages.closed:
                 self._messages = self._subscribe(MARKET_STREAM)
                 self.reader.set_messages(self._messages._poller_address)
-                evicted.close()
-            if self._has_lost(self._snapshots):
+            if self._snapshots is not None and self._snapshots.closed:
                 self.leave_snapshots()
                 self.join_snapshots()
+
+    def _poll(self, subscription: Subscription) -> bool:
+        """Fill the batch. Return False if there was nothing, as after an eviction."""
+        return _unless_closed(subscription, lambda: subscription.poll_batch(self._batch) > 0)
 
     def _open_requests(self, lookup: Lookup) -> None:
         """Open the streams of requests and responses, in place of any earlier ones."""
@@ -127,7 +137,7 @@ class Line:
         """Replace a lost request flow. Return False if the whole line must be replaced, because an address has changed
         or the feed's flow is lost. A driver keeps sending to a flow's first address, which a NAT may have dropped.
         """
-        has_feed = self.is_live or self._messages.is_connected
+        has_feed = self.is_live or _unless_closed(self._messages, lambda: self._messages.is_connected)
         if has_feed or "control" not in self.channel.parameters:  # an endpoint is bound, so it has nothing to try
             self._lookups.feed.confirm()
         has_lost_flow = self.next_number > 0 and "control" in self.channel.parameters
@@ -167,7 +177,7 @@ class Line:
         """
         batch, books = self._batch, self._books
         for _ in range(POLLS_MAX):
-            if not self._messages.poll_batch(batch):
+            if not self._poll(self._messages):
                 self.reader.note_empty()
                 return False
             sessions, start = batch.session_ids.tolist(), 0
@@ -197,7 +207,7 @@ class Line:
         """Drain the snapshots to avoid eviction, and apply them if `are_needed`. Return True if some are left."""
         batch = self._batch
         for _ in range(POLLS_MAX):
-            if self._snapshots is None or not self._snapshots.poll_batch(batch):
+            if self._snapshots is None or not self._poll(self._snapshots):
                 return False
             if are_needed:
                 self._books.take(batch.data, batch.offsets, batch.lengths, self._cycle_source)
@@ -209,8 +219,14 @@ class Line:
         if self._requests is None or not self._responses.poll_batch(batch):
             return False
         self._books.take(batch.data, batch.offsets, batch.lengths, self._response_source)
-        self.has_refused |= self._books.ended(self._correlation_id) in REFUSALS
+        if (reason := self._books.ended(self._correlation_id)) is not None:
+            self._correlation_id, self.has_refused = 0, self.has_refused or reason in REFUSALS
         return True
+
+    @property
+    def awaits_response(self) -> bool:
+        """True until the response to the last request for messages has ended, and so those to all earlier ones."""
+        return self._correlation_id != 0
 
     def request(self, kind: MarketRequestKind, gap: Gap) -> bool:
         """Send a request. Return False if no publisher is connected, or under back pressure."""

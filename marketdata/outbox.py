@@ -12,17 +12,17 @@ from seriatim.aeron import Aeron, Channel, ExclusivePublication
 EVICTION_TIMEOUT_NS = 200_000_000
 """An untethered subscriber that has not read for this long is evicted at the driver's next timer check."""
 RESTING_TIMEOUT_NS = 1_000_000_000
-"""Time until the driver returns an evicted subscriber that leaves this to it, as those of earlier releases do."""
+"""Time until the driver returns an evicted subscription. A receiver closes it before, unless its process is stopped."""
 TERM_BYTES = 4 << 20
 """The term length of each stream. A stream takes the memory of three terms."""
 
 
-def with_eviction(channel: Channel, resting_timeout_ns: int = RESTING_TIMEOUT_NS) -> Channel:
+def with_eviction(channel: Channel) -> Channel:
     """Add the timeouts for untethered subscribers. Aeron takes them from the publication on IPC, but from the
     subscription on UDP.
     """
     return channel.with_defaults(
-        untethered_window_limit_timeout_ns=EVICTION_TIMEOUT_NS, untethered_resting_timeout_ns=resting_timeout_ns
+        untethered_window_limit_timeout_ns=EVICTION_TIMEOUT_NS, untethered_resting_timeout_ns=RESTING_TIMEOUT_NS
     )
 
 

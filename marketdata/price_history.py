@@ -89,12 +89,7 @@ class HistorySubscriber:
         if best.is_live and not self._line.is_live:
             self.unsubscribe()
         if self._subscription is None:
-            self._line = best
-            self._subscription = self._aeron.add_subscription(
-                best.channel,
-                HISTORY_STREAM,
-                on_unavailable_image=lambda _: self.unsubscribe(),  # after an eviction, the next poll subscribes again
-            )
+            self._line, self._subscription = best, self._aeron.add_subscription(best.channel, HISTORY_STREAM)
         self._subscription.poll_batch(self._batch)
         for chunk in (chunk for chunk in self._batch if len(chunk) > CHUNK_HEADER.size):
             offset, total_bytes = CHUNK_HEADER.unpack_from(chunk)

@@ -1,7 +1,7 @@
 """Decides when a receiver subscribes again after the media driver has evicted it.
 
-Subscribers on one driver share a window, and one that does not read holds the others up until it is evicted. So it
-must not return before its program reads again.
+Subscribers on one driver share a window, and one that does not read holds the others up until it is evicted. So its
+subscription then closes itself, and it must not return before its program reads again.
 """
 
 import math

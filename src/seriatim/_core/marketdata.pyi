@@ -5,7 +5,7 @@ from typing_extensions import Buffer
 
 from seriatim._core.replica import Replica
 
-__all__ = ["Books", "LineReader", "Market", "find_packets", "poll_current"]
+__all__ = ["Books", "LineReader", "Market", "close_on_loss", "find_packets", "poll_current"]
 
 _Bounds: TypeAlias = tuple[bytearray, bytearray]
 """The memory of two int64 arrays: the offsets and the lengths of packets."""
@@ -52,6 +52,9 @@ class LineReader:
     def next_number(self) -> int: ...
     @property
     def received_at(self) -> float: ...
+
+def close_on_loss(gate_address: int) -> None:
+    """Make a subscription close itself when it has lost its last image. That needs neither a poll nor the GIL."""
 
 def poll_current(books: Books, lines: list[LineReader], now: float) -> tuple[int, int] | None:
     """Apply the lines' public messages, drop their snapshots, and return `books.received`. Return None if the books are

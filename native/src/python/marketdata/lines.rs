@@ -1,7 +1,7 @@
 //! A receiver's usual duty cycle, in which its books are current and only public messages matter.
 
 use super::books::{Books, Packets, split};
-use crate::aeron::poll_in_place;
+use crate::aeron::{Gate, poll_in_place};
 use crate::python::call::lock;
 use gateways_io::books::FeedReceiver;
 use marketdata::lag::ReportClock;
@@ -93,6 +93,12 @@ impl LineReader {
     fn received_at(&self) -> f64 {
         lock(&self.publisher).received_at
     }
+}
+
+#[pyfunction]
+pub fn close_on_loss(gate_address: usize) {
+    // SAFETY: the Python caller holds the subscription, and so its gate, during this call.
+    unsafe { Gate::share(gate_address) }.close_on_loss();
 }
 
 #[pyfunction]

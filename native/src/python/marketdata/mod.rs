@@ -13,7 +13,7 @@ pub mod marketdata {
     #[pymodule_export]
     use super::books::Books;
     #[pymodule_export]
-    use super::lines::{LineReader, poll_current};
+    use super::lines::{LineReader, close_on_loss, poll_current};
     #[pymodule_export]
     use super::market::{MarketHandle, find_packets};
 }
