@@ -29,6 +29,10 @@ and a reader that slept through the burst after it would block the other receive
 """
 CATCH_UP_TIMEOUT_S = 0.1
 """Time that a query waits for the feed's thread, which may be opening streams."""
+GAP_MAX = 1 << 20
+"""A gateway that is more messages behind takes snapshots, because it serves no books while it recovers. A publisher's
+default rate per requester sends this many in about four seconds.
+"""
 RETRY_S = 1.0
 LOSS_CHECK_S = 1.0
 
@@ -116,7 +120,9 @@ class MarketFeed:
         books, last_error = SharedBooks(self._consumer), ""
         while not self._stopped.is_set():
             try:
-                with HistoryReceiver(publishers=self._publishers, aeron_dir=self._aeron_dir, books=books) as receiver:
+                with HistoryReceiver(
+                    publishers=self._publishers, aeron_dir=self._aeron_dir, books=books, gap_max=GAP_MAX
+                ) as receiver:
                     last_error, self._is_following = "", True
                     try:
                         self._follow(receiver)

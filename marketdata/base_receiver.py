@@ -53,8 +53,11 @@ class BaseReceiver:
         books: Books | None = None,
         publishers: Sequence[PublisherChannels] | None = None,
         cluster: Path | str | None = None,
+        gap_max: int | None = None,
     ) -> None:
-        self._asks, self._response_channel = asks, response_channel
+        if gap_max is not None and (type(gap_max) is not int or gap_max < 0):
+            raise ConfigError(f"gap_max is {gap_max!r}; it must be a number of messages, or None for no limit")
+        self._asks, self._response_channel, self._gap_max = asks, response_channel, gap_max
         self._publishers = _publishers(PublisherChannels(channel, requests), publishers, cluster)
         self._channels = self._channels_of(self._publishers)
         self._aeron_dir = driver_folder(aeron_dir or default_aeron_dir())
@@ -108,7 +111,7 @@ class BaseReceiver:
         if self._open_guard.has_opened:
             log.info("receiver found the media driver again", aeron_dir=self._aeron_dir)
         with self._open_guard.attempt():
-            self._streams = ReceiverStreams(aeron, self.books, self._channels, self.requests_sent)
+            self._streams = ReceiverStreams(aeron, self.books, self._channels, self.requests_sent, self._gap_max)
         return self._streams
 
     def _close_link(self) -> None:

@@ -12,11 +12,12 @@ from seriatim.marketdata.base_receiver import BaseReceiver
 
 
 class Receiver(BaseReceiver, Closeable):
-    """Order books built from the public feed, exact whenever `is_current` is true. Call `poll` often; the books change
-    only during calls. A context manager; not thread-safe.
+    """Order books built from the public feed, exact and less than two seconds old whenever `is_current` is true. Call
+    `poll` often; the books change only during calls. A context manager; not thread-safe.
 
     It survives restarts of the publisher and the media driver by requesting the messages that it missed. No number is
-    skipped or repeated, unless a gap cannot be filled; a snapshot then restores the books.
+    skipped or repeated, unless a gap cannot be filled; a snapshot then restores the books. A receiver that needs only
+    the books can set `gap_max`: if it misses a message and is more than this many behind, it takes the snapshot.
 
     `channel` is the channel on which to subscribe to the feed. `requests` is the publisher's request channel, by
     default IPC if `channel` is IPC. Without one, or if `asks` is false, a gap invalidates all books until the next

@@ -30,9 +30,7 @@ NO_PUBLISHER = (
 """Advice for a cluster file that lacks publishers."""
 
 MESSAGES_PER_REQUEST_MAX = 262_144
-"""Maximum number of messages in one response. After a longer gap a receiver sends a further request, or takes a
-snapshot.
-"""
+"""Maximum number of messages in one response. A receiver requests a longer gap in pages."""
 
 
 def feed_of(cluster_id: bytes) -> int:

@@ -33,7 +33,9 @@ class ReceiverStreams:
     errors. A line that cannot be opened yet is skipped, as long as another is open.
     """
 
-    def __init__(self, aeron: Aeron, books: Books, channels: Sequence[ReceiverChannels], requests_sent: int) -> None:
+    def __init__(
+        self, aeron: Aeron, books: Books, channels: Sequence[ReceiverChannels], requests_sent: int, gap_max: int | None
+    ) -> None:
         self._aeron, self._books, self._channels = aeron, books, channels
         self.lines: list[Line] = []
         self._native_books = books.native()
@@ -45,7 +47,7 @@ class ReceiverStreams:
         self._refusals: dict[ReceiverChannels, Exception] = {}
         self._reopen_at = 0.0
         self._open_first_lines()
-        self._recovery = GapRecovery(books, self.lines, requests_sent)
+        self._recovery = GapRecovery(books, self.lines, requests_sent, gap_max)
         self._rejoin = RejoinPolicy()
         self._received, self._foreign = books.received_counts  # messages of this feed, and of others
         self._received_at = time.monotonic()

@@ -46,16 +46,15 @@ impl ReorderBuffer {
         self.packets.values().map(|buffered| buffered.packet().next_number())
     }
 
-    /// Buffers a packet. Returns false if the buffer is full.
-    pub fn push(&mut self, packet: &Packet) -> bool {
-        if self.bytes + packet.body.len() > REORDER_BYTES_MAX {
-            return false;
+    /// Buffers a packet, unless it is a heartbeat or the buffer is full.
+    pub fn push(&mut self, packet: &Packet) {
+        if packet.count == 0 || self.bytes + packet.body.len() > REORDER_BYTES_MAX {
+            return;
         }
         self.bytes += packet.body.len();
         if let Some(replaced) = self.packets.insert(packet.first_number, OwnedPacket::of(packet)) {
             self.bytes -= replaced.body.len();
         }
-        true
     }
 
     /// Drops everything except the gapless run of packets that reaches `end`. Returns the run's first number, or `end`

@@ -7,7 +7,7 @@ pub const PACKET_BYTES_MAX: usize = 1_184;
 /// Longest public message, SBE header included.
 pub const MESSAGE_BYTES_MAX: usize = 81;
 
-/// Capacity of a receiver's buffer for packets beyond a gap. When it is full, the gap is skipped.
+/// Capacity of a receiver's buffer for packets beyond a gap. When it is full, later packets form another gap.
 pub const REORDER_BYTES_MAX: usize = 64 << 20;
 
 /// Capacity for the recent packets with which a receiver brings a snapshot up to date. When it is full, the oldest

@@ -269,7 +269,7 @@ impl Receiver {
         }
         self.update_end(packet, messages);
         if packet.first_number > self.first_missing() {
-            self.buffer_packet(packet, messages);
+            self.reorder_buffer.push(packet);
         } else {
             self.apply_packet(packet, messages);
             if !self.is_stepping {
@@ -284,13 +284,6 @@ impl Receiver {
             let listings = messages.iter().filter(|(_, message)| is_listing(message));
             self.end_number = packet.next_number();
             self.listed_by_end = packet.instruments.saturating_add(listings.count() as u32);
-        }
-    }
-
-    fn buffer_packet(&mut self, packet: &Packet, messages: &[(EventPosition, Message)]) {
-        if packet.count > 0 && !self.reorder_buffer.push(packet) {
-            self.skip_gap();
-            self.on_decoded(packet, messages);
         }
     }
 

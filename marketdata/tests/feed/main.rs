@@ -10,6 +10,7 @@ mod hidden;
 mod hostile;
 mod lag;
 mod ledger;
+mod long_gaps;
 mod lost_pieces;
 mod rebuild;
 mod redundant;
