@@ -11,14 +11,18 @@ from unittest.mock import patch
 import pytest
 
 from seriatim._core.http_market import MarketGateway
+from seriatim.aeron import Aeron
 from seriatim.errors import NoAnswer
 from seriatim.journal.storage.sync_marker import IN_SYNC_S, mark_in_sync
 from seriatim.marketdata import Publisher, PublisherChannels, PublisherConfig, Receiver
 from seriatim.marketdata.journal_probe import JournalProbe
+from seriatim.marketdata.settings import MARKET_STREAM
 from seriatim.marketdata.streams import LAG_MAX_S
+from seriatim.schemas import MarketPacket
 from seriatim.venue.supervisor.helpers import free_port
 from tests.marketdata.market_help import publisher_counters
 from tests.recorder.recorder_help import make_journal
+from tests.recorder.test_live_follower import live_venue
 from tests.waiting import wait_for
 
 pytestmark = pytest.mark.system
@@ -149,3 +153,24 @@ def test_heartbeats_that_waited_for_a_paused_receiver_do_not_make_it_current(fee
     feed.receiver.poll()
     assert not feed.receiver.is_silent
     assert not feed.receiver.is_current
+
+
+def test_a_released_publisher_is_current_while_it_sends(aeron_dir: str):
+    channel = f"aeron:udp?endpoint=127.0.0.1:{free_port()}"
+    heartbeat = bytearray(MarketPacket(feed=1, first_number=1, instruments=0, count=0, body_length=0).encode())
+    heartbeat[6] = 7  # the schema version of release 0.4
+    with Aeron(aeron_dir) as aeron, Receiver(channel, aeron_dir=aeron_dir) as receiver:
+        publication = aeron.add_exclusive_publication(channel, MARKET_STREAM)
+        wait_for(lambda: [publication.offer(bytes(heartbeat)), receiver.poll(), receiver.is_current][-1])
+
+
+def test_books_are_not_current_while_the_recorder_that_executes_for_the_publisher_hangs(tmp_path: Path, aeron_dir: str):
+    """As while it waits for a forked child, after the node has lapped its native thread."""
+    with live_venue(tmp_path, aeron_dir) as venue, Receiver(aeron_dir=aeron_dir) as receiver:
+        venue.await_books(receiver)
+        with venue.python_held():
+            venue.recorder._follower.agent.interrupt()
+            wait_for(venue.recorder._follower._following.done)
+            venue.trade(1, 100)
+            wait_for(lambda: [receiver.poll(), not receiver.is_current][-1])
+        venue.await_books(receiver)
