@@ -2,13 +2,22 @@
 
 import os
 import time
-from contextlib import ExitStack, closing, suppress
+from collections.abc import Callable
+from contextlib import ExitStack, suppress
 
-from seriatim._core.marketdata import LineReader
+from seriatim._core.marketdata import LineReader, close_on_loss
 from seriatim._core.route import response_channel
 from seriatim._transport.lookup import Lookup
 from seriatim._transport.response_stream import subscribe_to_responses
-from seriatim.aeron import Aeron, Channel, ExclusivePublication, MessageBatch, RegistrationError, Subscription
+from seriatim.aeron import (
+    Aeron,
+    Channel,
+    ClosedError,
+    ExclusivePublication,
+    MessageBatch,
+    RegistrationError,
+    Subscription,
+)
 from seriatim.config import IPC
 from seriatim.marketdata.books import Books, Gap
 from seriatim.marketdata.outbox import with_eviction
@@ -32,12 +41,23 @@ REFUSALS = MarketRequestEnd.GONE, MarketRequestEnd.FAILED, MarketRequestEnd.UNSU
 
 def subscriber_channel(uri: str) -> Channel:
     """Return a publisher's channel with a subscriber's defaults. It is untethered, so that a receiver that does not
-    read is evicted and does not delay the others.
+    read is evicted. It does not set `rejoin=false`: Aeron 1.54's driver then frees the evicted subscription's counter a
+    second time when that is closed, whoever has it by then.
     """
     channel = with_eviction(Channel.parse(uri)).with_defaults(tether=False)
     if "control" in channel.parameters and "endpoint" not in channel.parameters:
         return channel.with_defaults(**Channel.parse(response_channel(uri)).parameters)
     return channel
+
+
+def _unless_closed(subscription: Subscription, call: Callable[[], bool]) -> bool:
+    """Return the result of `call`, or False if the subscription has closed itself, which it may do at any moment."""
+    try:
+        return call()
+    except ClosedError:
+        if subscription.closed:
+            return False
+        raise
 
 
 class LineLookups:
@@ -60,7 +80,8 @@ class Line:
         self._snapshots: Subscription | None = None
         self._requests: ExclusivePublication | None = None
         with ExitStack() as stack:
-            self._messages = stack.enter_context(closing(aeron.add_subscription(self.channel, MARKET_STREAM)))
+            self._messages = self._subscribe(MARKET_STREAM)
+            stack.callback(lambda: self._messages.close())  # noqa: PLW0108  (`rejoin` replaces it)
             self.reader = LineReader(self._messages._poller_address)
             self._request_stack = stack.enter_context(ExitStack())
             if lookups.requests is not None:
@@ -72,6 +93,31 @@ class Line:
         self._is_open = True
         self.has_refused = False
         """True if the publisher cannot retransmit what was requested last."""
+
+    def _subscribe(self, stream: int) -> Subscription:
+        """The subscription closes itself when it is evicted, or else the driver would return it while nobody reads."""
+        subscription = self._aeron.add_subscription(self.channel, stream)
+        close_on_loss(subscription._gate.address)
+        return subscription
+
+    @property
+    def is_evicted(self) -> bool:
+        """True if the driver has evicted one of the line's subscriptions. The end of its publisher looks the same."""
+        return self._messages.closed or (self._snapshots is not None and self._snapshots.closed)
+
+    def rejoin(self) -> None:
+        """Replace the subscriptions that were evicted. May block."""
+        with suppress(RegistrationError):  # as while this host has no route; it then remains evicted
+            if self._messages.closed:
+                self._messages = self._subscribe(MARKET_STREAM)
+                self.reader.set_messages(self._messages._poller_address)
+            if self._snapshots is not None and self._snapshots.closed:
+                self.leave_snapshots()
+                self.join_snapshots()
+
+    def _poll(self, subscription: Subscription) -> bool:
+        """Fill the batch. Return False if there was nothing, as after an eviction."""
+        return _unless_closed(subscription, lambda: subscription.poll_batch(self._batch) > 0)
 
     def _open_requests(self, lookup: Lookup) -> None:
         """Open the streams of requests and responses, in place of any earlier ones."""
@@ -91,7 +137,7 @@ class Line:
         """Replace a lost request flow. Return False if the whole line must be replaced, because an address has changed
         or the feed's flow is lost. A driver keeps sending to a flow's first address, which a NAT may have dropped.
         """
-        has_feed = self.is_live or self._messages.is_connected
+        has_feed = self.is_live or _unless_closed(self._messages, lambda: self._messages.is_connected)
         if has_feed or "control" not in self.channel.parameters:  # an endpoint is bound, so it has nothing to try
             self._lookups.feed.confirm()
         has_lost_flow = self.next_number > 0 and "control" in self.channel.parameters
@@ -131,7 +177,8 @@ class Line:
         """
         batch, books = self._batch, self._books
         for _ in range(POLLS_MAX):
-            if not self._messages.poll_batch(batch):
+            if not self._poll(self._messages):
+                self.reader.note_empty()
                 return False
             sessions, start = batch.session_ids.tolist(), 0
             for index in sorted(map(sessions.index, filter(self.reader.add_session, set(sessions)))):
@@ -140,13 +187,13 @@ class Line:
                     books.native().require_proof()
                 start = index
             books.take(batch.data, batch.offsets[start:], batch.lengths[start:])
-            self.reader.note((batch.data, batch.offsets, batch.lengths), books.native().feed, time.monotonic())
+            self.reader.note((batch.data, batch.offsets, batch.lengths), books.native(), time.monotonic())
         return True
 
     def join_snapshots(self) -> None:
         """Subscribe to the snapshot cycle, unless the line has it. May block."""
         if self._snapshots is None:
-            self._snapshots = self._aeron.add_subscription(self.channel, SNAPSHOT_STREAM)
+            self._snapshots = self._subscribe(SNAPSHOT_STREAM)
             self.reader.set_snapshots(self._snapshots._poller_address)
 
     def leave_snapshots(self) -> None:
@@ -160,7 +207,7 @@ class Line:
         """Drain the snapshots to avoid eviction, and apply them if `are_needed`. Return True if some are left."""
         batch = self._batch
         for _ in range(POLLS_MAX):
-            if self._snapshots is None or not self._snapshots.poll_batch(batch):
+            if self._snapshots is None or not self._poll(self._snapshots):
                 return False
             if are_needed:
                 self._books.take(batch.data, batch.offsets, batch.lengths, self._cycle_source)
@@ -172,8 +219,14 @@ class Line:
         if self._requests is None or not self._responses.poll_batch(batch):
             return False
         self._books.take(batch.data, batch.offsets, batch.lengths, self._response_source)
-        self.has_refused |= self._books.ended(self._correlation_id) in REFUSALS
+        if (reason := self._books.ended(self._correlation_id)) is not None:
+            self._correlation_id, self.has_refused = 0, self.has_refused or reason in REFUSALS
         return True
+
+    @property
+    def awaits_response(self) -> bool:
+        """True until the response to the last request for messages has ended, and so those to all earlier ones."""
+        return self._correlation_id != 0
 
     def request(self, kind: MarketRequestKind, gap: Gap) -> bool:
         """Send a request. Return False if no publisher is connected, or under back pressure."""

@@ -1,7 +1,7 @@
 """An outgoing packet stream. Under back pressure, packets are queued briefly, and then dropped.
 
 Receivers request what was dropped, or take a snapshot. So a subscriber that does not read delays the others on its
-channel only briefly: it is untethered, and Aeron evicts it.
+channel only briefly: it is untethered, and Aeron evicts it. See `rejoin.py` for its return.
 """
 
 from contextlib import ExitStack, closing
@@ -12,7 +12,7 @@ from seriatim.aeron import Aeron, Channel, ExclusivePublication
 EVICTION_TIMEOUT_NS = 200_000_000
 """An untethered subscriber that has not read for this long is evicted at the driver's next timer check."""
 RESTING_TIMEOUT_NS = 1_000_000_000
-"""Time until an evicted subscriber may rejoin."""
+"""Time until the driver returns an evicted subscription. A receiver closes it before, unless its process is stopped."""
 TERM_BYTES = 4 << 20
 """The term length of each stream. A stream takes the memory of three terms."""
 

@@ -12,11 +12,12 @@ from seriatim.marketdata.base_receiver import BaseReceiver
 
 
 class Receiver(BaseReceiver, Closeable):
-    """Order books built from the public feed, exact whenever `is_current` is true. Call `poll` often; the books change
-    only during calls. A context manager; not thread-safe.
+    """Order books built from the public feed, exact and less than two seconds old whenever `is_current` is true. Call
+    `poll` often; the books change only during calls. A context manager; not thread-safe.
 
     It survives restarts of the publisher and the media driver by requesting the messages that it missed. No number is
-    skipped or repeated, unless a gap cannot be filled; a snapshot then restores the books.
+    skipped or repeated, unless a gap cannot be filled; a snapshot then restores the books. A receiver that needs only
+    the books can set `gap_max`: if it misses a message and is more than this many behind, it takes the snapshot.
 
     `channel` is the channel on which to subscribe to the feed. `requests` is the publisher's request channel, by
     default IPC if `channel` is IPC. Without one, or if `asks` is false, a gap invalidates all books until the next
@@ -28,9 +29,9 @@ class Receiver(BaseReceiver, Closeable):
     current while any publisher is current, and can request retransmissions and snapshots from any of them.
 
     Receivers with the same media driver and channel share a buffer. One that holds it up for 200 ms is evicted, and
-    recovers after about a second. On UDP these timeouts override the driver's, so set longer ones in `channel`:
-    `|untethered-window-limit-timeout=5s|untethered-resting-timeout=2s`. With `|reliable=false` the receiver requests
-    all lost packets itself, and beside `control`, `|endpoint=HOST:0` chooses the interface.
+    rejoins once it is polled again. On UDP that timeout overrides the driver's, so set a longer one in `channel`:
+    `|untethered-window-limit-timeout=5s`. With `|reliable=false` the receiver requests all lost packets itself, and
+    beside `control`, `|endpoint=HOST:0` chooses the interface.
 
     Raises ConfigError for invalid arguments, or if no media driver is running.
     """

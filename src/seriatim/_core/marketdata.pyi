@@ -5,7 +5,7 @@ from typing_extensions import Buffer
 
 from seriatim._core.replica import Replica
 
-__all__ = ["Books", "LineReader", "Market", "find_packets", "poll_current"]
+__all__ = ["Books", "LineReader", "Market", "close_on_loss", "find_packets", "poll_current"]
 
 _Bounds: TypeAlias = tuple[bytearray, bytearray]
 """The memory of two int64 arrays: the offsets and the lengths of packets."""
@@ -39,16 +39,22 @@ class LineReader:
     """The pollers of a receiver's line, by address, and the position of its publisher. The pollers must outlive it."""
 
     def __new__(cls, messages: int) -> Self: ...
+    def set_messages(self, poller: int) -> None: ...
     def set_responses(self, poller: int | None) -> None: ...
     def set_snapshots(self, poller: int | None) -> None: ...
     def add_session(self, session_id: int) -> bool:
         """Let `poll_current` apply this Aeron session's packets. Return True if the session is new."""
-    def note(self, packets: tuple[np.ndarray, np.ndarray, np.ndarray], feed: int | None, now: float) -> None:
-        """Advance the position by the packets of `feed` that the caller has applied itself."""
+    def note(self, packets: tuple[np.ndarray, np.ndarray, np.ndarray], books: Books, now: float) -> None:
+        """Take the position and the lag from packets that the caller has applied to `books` itself."""
+    def note_empty(self) -> None:
+        """Record that the caller has found no more packets."""
     @property
     def next_number(self) -> int: ...
     @property
     def received_at(self) -> float: ...
+
+def close_on_loss(gate_address: int) -> None:
+    """Make a subscription close itself when it has lost its last image. That needs neither a poll nor the GIL."""
 
 def poll_current(books: Books, lines: list[LineReader], now: float) -> tuple[int, int] | None:
     """Apply the lines' public messages, drop their snapshots, and return `books.received`. Return None if the books are
@@ -85,6 +91,9 @@ class Books:
     @property
     def received(self) -> tuple[int, int]:
         """The numbers of packets from this feed and from others."""
+    @property
+    def lag_s(self) -> float:
+        """The lag of the position, by the packets that lines have noted; infinite if it is unknown."""
     @property
     def ended_request(self) -> tuple[int, int]:
         """The correlation id and the reason of the last request that has ended; zeros if none has."""
