@@ -232,16 +232,19 @@ impl<G: GatewayState> Ledger<G> {
 
     /// Drops the state of expired sessions, except their open positions. `replica` must be at the same log position.
     pub fn prune(&mut self, replica: &Replica) {
-        for session in &mut self.sessions {
-            self.slots.replace(session.id, 0);
+        let mut slot = 0;
+        while let Some(session) = self.sessions.get_mut(slot) {
             if replica.sessions().get(session.id).is_none() {
                 session.expire();
             }
-        }
-        self.sessions
-            .retain(|session| !session.is_empty() || session.named.as_ref().is_some_and(|it| it.last_event > 0));
-        for (session, slot) in self.sessions.iter().zip(1..) {
-            self.slots.replace(session.id, slot);
+            if !session.is_empty() || session.named.as_ref().is_some_and(|it| it.last_event > 0) {
+                slot += 1;
+                continue;
+            }
+            self.slots.replace(self.sessions.swap_remove(slot).id, 0);
+            if let Some(moved) = self.sessions.get(slot) {
+                self.slots.replace(moved.id, slot as u32 + 1);
+            }
         }
     }
 
