@@ -99,10 +99,10 @@ class Checkpointer:
         if 0 < state.logic_version < SNAPSHOT_LOGIC_VERSION_MIN:
             self._needs_snapshot = True
         elif self._needs_snapshot:
-            self._needs_snapshot, self._awaited_seq = False, state.seq
+            self._awaited_seq, self._needs_snapshot = state.seq, False  # in this order, for `holds`
             self._snapshots.request_now()
 
     def holds(self) -> list[Hold]:
-        """A hold on the whole event log while a restart would rebuild the ledger from it."""
-        is_awaiting = self._needs_snapshot or max(self._snapshots.taken, default=0) < self._awaited_seq
+        """A hold on the whole event log while a restart would rebuild the ledger from it. Any thread may call this."""
+        is_awaiting = self._needs_snapshot or max(self._snapshots.taken.copy(), default=0) < self._awaited_seq
         return [AWAITING_SNAPSHOT] if is_awaiting and self._snapshots.is_enabled else []

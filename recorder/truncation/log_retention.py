@@ -59,7 +59,8 @@ def _size_bytes(segment: Path) -> int:
 
 class LogRetention(Closeable):
     """Truncates a log and publishes its size. `what` is the log's name in messages. `holds()` returns the writer's own
-    holds, and is called on the caller's thread. A context manager; a failed attempt is logged and retried.
+    holds. It may search the log, so it is called in the background, and only if there is a segment to remove. A context
+    manager; a failed attempt is logged and retried.
     """
 
     def __init__(
@@ -89,31 +90,31 @@ class LogRetention(Closeable):
         if self._attempt is not None and self._attempt.done():
             self._finish()
         if self._attempt is None and time.monotonic() >= self._next_at:
-            self._attempt = self._executor.submit(self._try_to_truncate, self._holds())
+            self._attempt = self._executor.submit(self._try_to_truncate)
         self._counts.write()
 
     def truncate(self) -> None:
         """Truncate now, and wait for it."""
         self._finish()
-        self._try_to_truncate(self._holds())
+        self._try_to_truncate()
 
     def _finish(self) -> None:
         if self._attempt is not None and (usage := self._attempt.result()) is not None:
             self._counts.report(*usage)
         self._attempt, self._next_at = None, time.monotonic() + INTERVAL_S
 
-    def _try_to_truncate(self, own_holds: list[Hold]) -> _Usage | None:
+    def _try_to_truncate(self) -> _Usage | None:
         try:
-            return self._truncate(own_holds)
+            return self._truncate()
         except JournalLocked:
             return None  # the log is being examined
         except (SeriatimError, OSError) as error:
             self._warn(error)
             return None
 
-    def _truncate(self, own_holds: list[Hold]) -> _Usage:
+    def _truncate(self) -> _Usage:
         excess = Excess(self._folder, self._policy, self._end_time_ns, _size_bytes)
-        holds = self._current_holds(own_holds, excess) if excess.count else []
+        holds = self._current_holds(self._holds(), excess) if excess.count else []
         removed = 0
         for first, end in zip(excess.removable(*holds), excess.segments[1:], strict=False):
             if self._is_closing.is_set():

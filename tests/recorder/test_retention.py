@@ -3,6 +3,7 @@
 import json
 import os
 import shutil
+import threading
 from contextlib import closing
 from pathlib import Path
 from typing import Any
@@ -144,6 +145,23 @@ def test_claims_and_holds_keep_segments_until_they_are_released_or_lapse(
         assert record(venue_folder, keep_bytes=0) == first_seqs[2:]
     assert record(venue_folder, HoldingRecorder, keep_bytes=0) == first_seqs[-2:]
     assert not readers(venue_folder / "small")
+
+
+@pytest.mark.system
+def test_holds_are_searched_in_the_background_and_only_for_a_segment_in_excess(venue_folder: Path):
+    threads: list[threading.Thread] = []
+
+    class SearchingRecorder(Recorder):
+        def _holds(self) -> list[Hold]:
+            threads.append(threading.current_thread())
+            return super()._holds()
+
+    first_seqs = record(venue_folder, SearchingRecorder, keep_bytes=1 << 40)
+    assert not threads
+    with SearchingRecorder(RecorderConfig(**settings(venue_folder, keep_bytes=0))) as recorder:
+        wait_for(lambda: [recorder.do_work(), segments(venue_folder / "small") == first_seqs[-2:]][1])
+    assert threads
+    assert threading.current_thread() not in threads
 
 
 def test_a_claim_that_holds_nothing_back_does_not_lapse(venue_folder: Path, monkeypatch: pytest.MonkeyPatch):
