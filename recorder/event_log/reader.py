@@ -335,6 +335,9 @@ class EventLog(Closeable):
         """The first seq of the first epoch after `epoch`; None if there is none yet."""
         self._await_commit()
         self._scan()
+        newest = next(filter(None, map(self._last_record_of, reversed(self._first_seqs))), None)
+        if newest is None or newest.epoch <= epoch:
+            return None
         for first in self._first_seqs:
             last = self._last_record_of(first)
             if last is not None and last.epoch > epoch:

@@ -35,12 +35,15 @@ class BusSource(LogSource):
     def __init__(self, log: EventLog, seq: int, index: int, after: LogPosition | None, subscriber: Subscriber) -> None:
         super().__init__(log, seq, index, after, with_messages=True)
         self._subscriber, self._selection = subscriber, subscriber.selection()
+        self.unknown_session = 0
+        """The session whose replies are wanted, while the recorder does not know it."""
 
     def messages(self, rows_max: int, last_index: int | None = None) -> list[bytes]:
         del last_index  # everything in the event log has been executed
         wanted, may_log_on = self._subscriber
         if (is_allowed := not wanted.is_for_replies or may_log_on(wanted.recipient)) is False:
             raise FollowRefused("the session belongs to another user", FollowEnd.NOT_ALLOWED)
+        self.unknown_session = 0 if is_allowed else wanted.recipient
         if not is_allowed or (found := self._next_record()) is None:
             return []
         record, events = found

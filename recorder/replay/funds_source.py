@@ -32,8 +32,10 @@ class FundsSource(Response):
 
     def messages(self, rows_max: int, last_index: int | None = None) -> list[bytes]:
         del last_index  # the funds reflect only executed commands
-        if self._is_sent or not self._barrier.is_passed():
+        if self._is_sent:
             return []
+        if (wait := self._barrier.pending()) is not None:
+            return self._suspend(wait)
         self._is_sent = True
         return chunk_bytes(self._payload(self._owner()), rows_max, FundsChunk)
 

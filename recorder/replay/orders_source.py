@@ -11,6 +11,7 @@ from seriatim.engine import LIVE_ORDER
 from seriatim.recorder.replay.context import RecorderContext
 from seriatim.recorder.replay.response import chunk_messages
 from seriatim.recorder.replay.session_source import SessionResponse
+from seriatim.recorder.replay.waits import Wait, for_seq
 from seriatim.schemas import OrdersRequest, SessionOrders
 
 
@@ -31,8 +32,10 @@ class OrdersSource(SessionResponse):
         return self._is_sent
 
     def _read(self, rows_max: int) -> list[bytes]:
-        if self._is_sent or self._replica.state.seq < self._seq or self._is_behind_client():
+        if self._is_sent:
             return []
+        if (wait := self._pending()) is not None:
+            return self._suspend(wait)
         self._is_sent = True
         ledger = self._replica.ledger
         assert ledger is not None, "a recorder rebuilds a missing ledger before it serves"
@@ -40,7 +43,11 @@ class OrdersSource(SessionResponse):
         orders = np.frombuffer(rows, LIVE_ORDER)
         return chunk_messages(orders, rows_max, partial(SessionOrders, last_event=last_event, session=self._session))
 
-    def _is_behind_client(self) -> bool:
-        """True if the client has seen later events than the replica, unless a crash has rolled them back."""
-        has_epoch_ended = 0 < self._epoch < self._replica.state.epoch
-        return self._replica.last_event(self._session) < self._client_event and not has_epoch_ended
+    def _pending(self) -> Wait | None:
+        """The wait for `seq`, and for the events that the client has seen, unless a crash has rolled them back."""
+        state, epoch = self._replica.state, self._epoch
+        if state.seq < self._seq:
+            return for_seq(self._seq)
+        if 0 < epoch < state.epoch or self._replica.last_event(self._session) >= self._client_event:
+            return None
+        return Wait((self._session, self._client_event), lambda progress: 0 < epoch < progress.epoch)

@@ -32,8 +32,10 @@ class OwnersSource(Response):
         del last_index  # the response reflects only executed commands
         if not self._roles & READERS.get(self._request.subject, 0):
             raise FollowRefused("the user lacks the role to read other owners", FollowEnd.NOT_ALLOWED)
-        if self._is_sent or not self._barrier.is_passed():
+        if self._is_sent:
             return []
+        if (wait := self._barrier.pending()) is not None:
+            return self._suspend(wait)
         self._is_sent = True
         return chunk_bytes(self._payload(), rows_max, FundsChunk)
 

@@ -7,6 +7,7 @@ import numpy as np
 
 from seriatim.engine import EVENT
 from seriatim.journal.format.block import crc32c
+from seriatim.recorder.replay.waits import Wait
 from seriatim.schemas import Message
 
 
@@ -15,8 +16,8 @@ class Response(ABC):
 
     next_seq = 0
     """Always 0: a response has no position in the log."""
-    awaited_session = 0
-    """If not 0, the response has more to send only after this session's next event."""
+    wait: Wait
+    """Set whenever an incomplete response has no messages."""
 
     @property
     @abstractmethod
@@ -26,6 +27,11 @@ class Response(ABC):
     @abstractmethod
     def messages(self, rows_max: int, last_index: int | None = None) -> list[bytes]:
         """The next messages; empty if there are none yet."""
+
+    def _suspend(self, wait: Wait) -> list[bytes]:
+        """The result of `messages` while the response must wait."""
+        self.wait = wait
+        return []
 
     def pause(self) -> None:  # noqa: B027  required of every source
         """Do nothing: all results are copies."""

@@ -2,7 +2,7 @@
 
 A follower sends `Connect`, and replies to the `Challenge` with a `FollowRequest`. It then gets its own publication and
 reads at its own pace, so a slow follower never affects another. Once it has caught up, the thread that executes the log
-sends to it.
+sends to it. A session that waits is left alone until it is woken, or its heartbeat is due.
 
 Without a key, anyone who can reach the driver may follow. That is acceptable only for a venue without users, and only
 the log shows whether it has any. A service without a key therefore sends only blocks that its replica has already
@@ -18,7 +18,8 @@ and `FundsRequest`, `StatementRequest` and `OwnersRequest` the funds that it may
 import contextlib
 import os
 import time
-from functools import partial
+from collections.abc import Callable
+from functools import cache, partial
 
 from seriatim._common.closeable import Closeable
 from seriatim._common.limits import FOLLOWER_TERM_BYTES
@@ -45,10 +46,11 @@ from seriatim.recorder.replay.funds_source import FundsSource
 from seriatim.recorder.replay.orders_source import OrdersSource
 from seriatim.recorder.replay.owners_source import OwnersSource
 from seriatim.recorder.replay.response import Response
-from seriatim.recorder.replay.session import ReplaySession
+from seriatim.recorder.replay.session import SWEEP_INTERVAL_S, ReplaySession
 from seriatim.recorder.replay.session_source import SessionSource
 from seriatim.recorder.replay.statement_source import StatementSource
 from seriatim.recorder.replay.table_source import ReadBarrier, TableSource
+from seriatim.recorder.replay.waits import Progress, Waits
 from seriatim.schemas import (
     Boolean,
     Challenge,
@@ -104,6 +106,8 @@ cycle took. With fixed time slices a busy recorder would starve the responses, a
 """
 END_REFRESH_S = 1.0
 """While the recorder lags, the end of the journal is refreshed at this interval, and for each request."""
+USERS_CHECK_INTERVAL_S = 1.0
+"""Interval at which the idle sessions of disabled users are ended. Any other is checked whenever it gets data."""
 
 
 def _wants_minimums(trailer: bytes) -> bool:
@@ -141,8 +145,14 @@ class ReplayService(Closeable):
         self._lingering = LingeringStreams(LINGERING_MAX)
         self._requests: list[tuple[int, bytes, bool]] = []
         self._followers: dict[int, ReplaySession] = {}
+        self._active: dict[int, ReplaySession] = {}
+        """The sessions that the next duty cycle serves."""
+        self._waits = Waits(context.output, context.replica.release())
+        self._journal_end = cache(partial(journal_end, config.journal))
+        """Read at most once per duty cycle."""
         self.set_users(config)
         self._served_at = time.monotonic()
+        self._sweep_at = self._users_check_at = 0.0
         self._end_seq, self._end_refresh_at = 0, 0.0
 
     @property
@@ -153,7 +163,7 @@ class ReplayService(Closeable):
     @property
     def has_unsent(self) -> bool:
         """True if messages wait for a follower's connection, quota or window."""
-        return any(follower.has_unsent for follower in self._followers.values())
+        return any(follower.has_unsent for follower in self._active.values())
 
     def set_users(self, config: RecorderConfig) -> None:
         """Accept the keys in `config`, and end the sessions that have lost their key or the role `observe`."""
@@ -162,13 +172,14 @@ class ReplayService(Closeable):
         self._roles: dict[str, Roles] = {}
         for name, key, roles in accepted_keys(config.users, config.key, config.retiring_key):
             self._roles_by_key.setdefault(name, {})[key] = self._roles[name] = roles
-        for follower in self._followers.values():
+        for session_id, follower in self._followers.items():
             if follower.key is None or not follower.is_following or follower.is_ending:
                 continue  # each further request is authenticated
             roles = self._roles_by_key.get(follower.user, {}).get(follower.key)
             if roles is None or not (follower.is_responding or _may_follow(follower, roles)):
                 log.warning("follower disconnected: its key or role was revoked", user=follower.user)
                 follower.end(FollowEnd.DENIED if roles is None else FollowEnd.NOT_ALLOWED)
+                self._active[session_id] = follower
 
     def close_removed_segments(self) -> None:
         """Free the disk space of truncated segments that an earlier follower has read."""
@@ -181,54 +192,92 @@ class ReplayService(Closeable):
         requests, self._requests = self._requests, []
         if not requests and not self._followers:
             return False
+        self._journal_end.cache_clear()
         if requests:
-            self._end_unauthorised()
+            self._refuse_all_if_keyless()
         for session_id, data, is_ipc in requests:
             self._on_received(session_id, data, is_ipc=is_ipc)
-        self._refresh_end(is_requested=bool(requests))
-        sent = self._send()
-        self._remove_ended()
+            if session_id in self._followers:
+                self._active[session_id] = self._followers[session_id]
+        sent = self._serve(is_requested=bool(requests))
+        self._served_at = time.monotonic()
+        self._waits.arm()
         return bool(requests) or sent
 
-    def _refresh_end(self, *, is_requested: bool) -> None:
+    def _refresh_end(self, recorded_seq: int, *, is_requested: bool) -> None:
         if self._context.follower.is_caught_up:
-            self._end_seq = max(self._end_seq, self._replica.release().state().seq)
+            self._end_seq = max(self._end_seq, recorded_seq)
         elif is_requested or time.monotonic() >= self._end_refresh_at:
             self._read_journal_end()
 
     def _read_journal_end(self) -> None:
         self._end_refresh_at = time.monotonic() + END_REFRESH_S
         with contextlib.suppress(JournalError, OSError):  # a follower that reaches the damage gets the error
-            self._end_seq = journal_end(self._config.journal)
+            self._end_seq = self._journal_end()
 
-    def _send(self) -> bool:
-        """Serve each session, and ask to be woken when the log has more for those that wait."""
-        context, replica, sessions = self._context, self._replica.release(), self._followers.values()
-        for session in sessions:
-            session.check_live(is_stalled=context.committer.is_blocked and context.committer.backlog.is_full())
-        state, readers = replica.state(), [each for each in sessions if each.is_following and not each.is_live]
-        seen = [(key, replica.last_event(key) if key else state.seq) for key in (each.awaited for each in readers)]
-        if has_collected := any(each.is_waiting for each in readers):  # only then, because it ends a record early
+    def _serve(self, *, is_requested: bool) -> bool:
+        """Serve the sessions that are active or woken, and all of them if a sweep is due."""
+        context, now = self._context, time.monotonic()
+        reached, has_detached = self._waits.take_woken()
+        is_sweep = has_detached or now >= self._sweep_at
+        if not (self._active or reached or is_sweep):
+            return False
+        state = self._replica.release().state()
+        self._refresh_end(state.seq, is_requested=is_requested)
+        self._refuse_all_if_keyless()
+        woken = {session_id: self._followers[session_id] for session_id in reached}
+        for session in woken.values():
+            session.wake(is_reached=True)
+        if is_sweep:
+            woken |= self._sweep(Progress(state.epoch, state.time_ns, self._end_seq, not context.follower.is_caught_up))
+        if any(each.follows_events for each in woken.values()):  # only then, because it ends a record early
             context.committer.collect()
-        self._end_unauthorised()
-        last_index, is_stale = None if self._config.key else state.index, self._may_be_stale()
-        responses = sum(each.is_responding for each in readers)
-        share_s = min(time.monotonic() - self._served_at, RESPONSES_MAX_S) / max(responses, 1)
-        sent = [each.do_work(self._end_seq, last_index, is_stale=is_stale, response_s=share_s) for each in sessions]
-        self._served_at = time.monotonic()
-        for session in readers:
-            if context.follower.is_caught_up:
-                session.go_live(context, has_key=bool(self._config.key))
-        if readers:
-            context.output.wake_after(replica, [at for at, each in zip(seen, readers, strict=True) if each.is_waiting])
-        return any(sent) or (not has_collected and any(each.is_waiting for each in readers))
+        sessions, self._active = self._followers.copy() if is_sweep else self._active | woken, {}
+        return self._send(sessions, None if self._config.key else state.index)
 
-    def _end_unauthorised(self, only: ReplaySession | None = None) -> None:
-        """End the sessions of disabled users. Without a key, end all once the venue has users."""
-        for follower in self._followers.values() if only is None else [only]:
-            if follower.user and not follower.is_ending and self._replica.is_disabled(follower.user):
-                log.warning("follower disconnected: its user is disabled", user=follower.user)
-                follower.end(FollowEnd.NOT_ALLOWED)
+    def _sweep(self, progress: Progress) -> dict[int, ReplaySession]:
+        """Check the live streams, the users and the other conditions of the waits. Return the sessions that it woke."""
+        now, is_stalled, woken = time.monotonic(), self._is_stalled, {}
+        self._sweep_at = now + SWEEP_INTERVAL_S
+        if now >= self._users_check_at:
+            self._users_check_at, is_disabled = now + USERS_CHECK_INTERVAL_S, cache(self._replica.is_disabled)
+            for session in self._followers.values():
+                _end_if_disabled(session, is_disabled)
+        for session_id, session in self._followers.items():
+            session.check_live(is_stalled=is_stalled)
+            if session.wait is not None and session.wait.or_else(progress):
+                session.wake(is_reached=False)
+                woken[session_id] = session
+        return woken
+
+    @property
+    def _is_stalled(self) -> bool:
+        """True if execution has stopped, because the event log cannot be written."""
+        return self._context.committer.is_blocked and self._context.committer.backlog.is_full()
+
+    def _send(self, sessions: dict[int, ReplaySession], last_index: int | None) -> bool:
+        """Serve these sessions, and then leave each one active, waiting, live or removed."""
+        context, is_stale, is_stalled, sent = self._context, self._may_be_stale(), self._is_stalled, False
+        responses = sum(each.is_responding and each.wait is None for each in sessions.values())
+        share_s = min(time.monotonic() - self._served_at, RESPONSES_MAX_S) / max(responses, 1)
+        for session_id, session in sessions.items():
+            sent |= session.do_work(self._end_seq, last_index, is_stale=is_stale, response_s=share_s)
+            # A recorder that catches up outruns a live stream, unless that selects only some messages.
+            if context.follower.is_caught_up or (session.is_selective and not is_stalled):
+                session.go_live(context, has_key=bool(self._config.key))
+            self._waits.update(session_id, None if session.ended else session.wait)
+            if session.ended:
+                self._remove(session_id)
+            elif session.has_unsent:
+                self._active[session_id] = session
+        return sent
+
+    def _authorise(self, follower: ReplaySession) -> None:
+        _end_if_disabled(follower, self._replica.is_disabled)
+        self._refuse_all_if_keyless()
+
+    def _refuse_all_if_keyless(self) -> None:
+        """Without a key, end all sessions once the venue has users."""
         if self._config.key or self._refuses_all:
             return
         if (session_count := self._replica.release().state().sessions) != self._session_count:
@@ -238,6 +287,7 @@ class ReplayService(Closeable):
                 log.warning("followers are not served: the venue has users, and this recorder has no key (--key-file)")
                 for follower in self._followers.values():
                     follower.end(FollowEnd.DENIED)
+                self._active |= self._followers
 
     def _enqueue(self, is_ipc: bool, data: memoryview, header: Header) -> None:
         self._requests.append((header.session_id, bytes(data), is_ipc))
@@ -310,7 +360,7 @@ class ReplayService(Closeable):
 
     def _response(self, request: Query, seq: int, trailer: bytes) -> Response:
         replica = self._replica
-        barrier = ReadBarrier(self._config.journal, replica, self._may_be_stale, seq)
+        barrier = ReadBarrier(self._journal_end, replica, self._may_be_stale, seq)
         if isinstance(request, OwnersRequest):
             return OwnersSource(replica, barrier, request, self._roles[request.user or ""])
         if isinstance(request, StatementRequest):
@@ -351,7 +401,7 @@ class ReplayService(Closeable):
             return OrdersSource(self._context, request, is_allowed, seq)
         if isinstance(request, CheckpointRequest):
             return CheckpointSource(self._event_log, self._context, request, is_allowed)
-        return SessionSource(self._event_log, self._replica, request, is_allowed)
+        return SessionSource(self._event_log, self._replica, self._context.committer.collect, request, is_allowed)
 
     def _open(self, session_id: int, uri: str, stream_id: int, tunnel: tls.Tunnel | None) -> None:
         if self._config.require_tls and tunnel is None and not uri.startswith(IPC):
@@ -373,7 +423,7 @@ class ReplayService(Closeable):
             return
         end = None if tunnel is None else TunnelEnd(tunnel, publication)
         self._followers[session_id] = ReplaySession(
-            publication, end, self._config.follower_bytes_per_s, self._end_unauthorised
+            publication, end, self._config.follower_bytes_per_s, self._authorise
         )
 
     def _on_connect(self, session_id: int, connect: Connect) -> None:
@@ -430,16 +480,14 @@ class ReplayService(Closeable):
         active_users = [follower.user for follower in self._followers.values() if follower.is_following]
         return has_slot_for(user, active_users, self._config.followers_max)
 
-    def _remove_ended(self) -> None:
-        for session_id, follower in list(self._followers.items()):
-            if not follower.ended:
-                continue
-            if follower.is_evicted:
-                log.warning("slow follower disconnected", next_seq=follower.next_seq)
-            if follower.key is None:
-                self._lingering.add()
-            follower.close()
-            del self._followers[session_id]
+    def _remove(self, session_id: int) -> None:
+        follower = self._followers.pop(session_id)
+        self._active.pop(session_id, None)
+        if follower.is_evicted:
+            log.warning("slow follower disconnected", next_seq=follower.next_seq)
+        if follower.key is None:
+            self._lingering.add()
+        follower.close()
 
     def close(self) -> None:
         """Notify all followers that the service is stopping, and close."""
@@ -448,6 +496,7 @@ class ReplayService(Closeable):
             follower.do_work(self._end_seq)
             follower.close()
         self._followers.clear()
+        self._active.clear()
         self._event_log.close()
 
 
@@ -455,3 +504,9 @@ def _may_follow(follower: ReplaySession, roles: Roles) -> bool:
     """A user who can send requests may follow the replies. `BusSource` checks whose session they are for."""
     is_requester = follower.subscriber is not None and follower.subscriber.wanted.is_for_replies
     return bool(roles & (Roles.OBSERVE | Roles.PUBLISH | Roles.GATEWAY if is_requester else Roles.OBSERVE))
+
+
+def _end_if_disabled(follower: ReplaySession, is_disabled: Callable[[str], bool]) -> None:
+    if follower.user and not follower.is_ending and is_disabled(follower.user):
+        log.warning("follower disconnected: its user is disabled", user=follower.user)
+        follower.end(FollowEnd.NOT_ALLOWED)

@@ -1,5 +1,6 @@
 """A replay session: the service's state for one follower, with its send queue and quota."""
 
+import sys
 import time
 from collections import deque
 from collections.abc import Callable, Iterator
@@ -23,6 +24,7 @@ from seriatim.recorder.follow.sources import JournalSource, LogSource, ServedSou
 from seriatim.recorder.replay.bus_source import BusSource, Subscriber
 from seriatim.recorder.replay.context import RecorderContext
 from seriatim.recorder.replay.response import Response
+from seriatim.recorder.replay.waits import Position, Progress, Wait, for_seq, for_session
 from seriatim.schemas import SCHEMA, FollowContent, FollowEnd, FollowEnded, FollowPosition, FollowRequest
 from seriatim.sequencer.replica import native_name
 from seriatim.sequencer.service.quota import SendQuota
@@ -33,6 +35,8 @@ CYCLE_BYTES = 2 << 20
 """Maximum bytes sent to one follower per duty cycle, but always at least one message."""
 TIME_SLICE_S = 0.01
 """Time per duty cycle spent reading for one follower: a quiet session's events lie far apart in the log."""
+SWEEP_INTERVAL_S = 0.04
+"""Minimum time between two duty cycles that visit all sessions, for their heartbeats, quotas and timeouts."""
 POSITION_INTERVAL_S = 1.0
 STALLED_S = 10.0
 """A follower that accepts nothing for this long while messages are queued is disconnected. It resumes from the log when
@@ -86,7 +90,15 @@ class ReplaySession:
         """Set before `begin` if the follower has asked for messages."""
         self.ended = False
         self.is_evicted = False
+        self.wait: Wait | None = None
+        """Set while the source has nothing more. It is not read until `wake`."""
+        self._reached: Position | None = None
+        """The position for which the request was last woken."""
+        self._after: LogPosition | None = None
+        """The position that the follower resumes after."""
+        self._is_ahead_of_journal = False
         self._quota = SendQuota(bytes_per_s, STALLED_S)
+        self._sweep_bytes = int(bytes_per_s * SWEEP_INTERVAL_S)
         self._source: ServedSource | Response | None = None
         self._queue: deque[bytes] = deque()
         self._idle_s, self._checked_at = 0.0, time.monotonic()
@@ -94,12 +106,12 @@ class ReplaySession:
         self._was_connected = False
         self._read_seq = 0  # last seq read; the requested start may lie beyond the end of the log
         self._ending = False
+        self._end_seq = 0
         self._last_index: int | None = None
         self._live: LiveStream | None = None
         """Sends in place of `_source` while the follower has caught up."""
         self._packets: deque[bytes] = deque()
         """Packets that the live stream has left unsent."""
-        self._is_at_end = False
         self._live_retry_at = 0.0
 
     @property
@@ -116,18 +128,18 @@ class ReplaySession:
     def has_unsent(self) -> bool:
         """True if there may be more to send, without the log having grown."""
         is_shaking_hands = self.tunnel is not None and not self.nonce
-        is_reading = self._source is not None and not self._is_at_end
+        is_reading = self._source is not None and self.wait is None
         return bool(self._queue or self._packets) or is_shaking_hands or is_reading
 
     @property
-    def is_waiting(self) -> bool:
-        """True if all that could be read has been sent, and the request needs more."""
-        return self._source is not None and not (self._ending or self.has_unsent)
+    def follows_events(self) -> bool:
+        """True if the follower is served from the event log."""
+        return isinstance(self._source, LogSource)
 
     @property
-    def awaited(self) -> int:
-        """The session whose next event the request waits for; 0 if any command may matter."""
-        return self._source.awaited_session if isinstance(self._source, Response) else 0
+    def is_selective(self) -> bool:
+        """True if the follower gets only the messages that it has selected."""
+        return self.subscriber is not None and self.subscriber.wanted.is_selective
 
     @property
     def is_responding(self) -> bool:
@@ -154,12 +166,12 @@ class ReplaySession:
         self._cluster_id, self.user = cluster_id, request.user or ""
         is_within_command = request.time is not None and request.from_index > 0
         last_seq = request.from_seq if is_within_command else max(request.from_seq - 1, 0)
-        after = LogPosition("", last_seq, request.epoch, request.time) if request.epoch else None
+        self._after = LogPosition("", last_seq, request.epoch, request.time) if request.epoch else None
         self._journal, self._event_log, self._is_attributed = journal, event_log, attributed
         self._wants_events = request.content is FollowContent.EVENTS
         self._schema_version = request.acting_version
         time_ns = 0 if self.subscriber is None else self.subscriber.wanted.from_time_ns
-        self._open_source(request.from_seq, request.from_index, after, time_ns)
+        self._open_source(request.from_seq, request.from_index, self._after, time_ns)
 
     def _open_source(self, seq: int, index: int = 0, after: LogPosition | None = None, time_ns: int = 0) -> None:
         try:
@@ -182,12 +194,44 @@ class ReplaySession:
         except READ_ERRORS as error:
             self._end_with(error)
 
+    def wake(self, *, is_reached: bool) -> None:
+        """End the wait: because its position `is_reached`, or by its other condition."""
+        if is_reached and self.wait is not None:
+            self._reached = self.wait.position
+        self.wait = None
+        if self._is_ahead_of_journal and (source := self._source) is not None:
+            self._source, self._is_ahead_of_journal = None, False
+            source.close()  # it would read all blocks since the wait began, which may be truncated
+            self._open_source(source.next_seq, after=self._after)
+
+    def _suspend(self, source: ServedSource | Response) -> None:
+        if isinstance(source, Response):
+            wait = source.wait
+        elif isinstance(source, BusSource) and source.unknown_session:
+            wait = for_session(source.unknown_session)
+        else:
+            wait = for_seq(source.next_seq, self._may_have_more)
+            self._is_ahead_of_journal = isinstance(source, JournalSource) and not self._has_begun(self._end_seq)
+        # A source that lacks what it was woken for, as while its files are replaced, would be woken again at once.
+        self.wait = Wait(None, lambda _: True) if wait.position == self._reached is not None else wait
+
+    def _has_begun(self, end_seq: int) -> bool:
+        """True if the follower's start does not lie beyond the next command of a journal that ends at `end_seq`."""
+        return self._read_seq > 0 or self.next_seq <= end_seq + 1
+
+    def _may_have_more(self, progress: Progress) -> bool:
+        """True if the log may contradict the follower's start, or if it reads the journal ahead of the recorder."""
+        if self._after is not None and not self._read_seq and progress.is_later_than(self._after):
+            return True
+        is_independent = isinstance(self._source, JournalSource) and self._last_index is None
+        return is_independent and progress.is_lagging and self._has_begun(progress.end_seq)
+
     def go_live(self, context: RecorderContext, *, has_key: bool) -> None:
         """If the follower has caught up, hand it to the thread that executes the log. It must have received something,
         which shows that its start position is on the log's history.
         """
         source = self._source
-        if source is None or self.is_responding or self.ended or not (self.is_waiting and self._read_seq > 0):
+        if source is None or not self._read_seq or self.is_responding or self.has_unsent or self._ending or self.ended:
             return
         if time.monotonic() < self._live_retry_at:
             return
@@ -207,14 +251,14 @@ class ReplaySession:
         with context.follower.paused():
             state, deadline = context.replica.release().state(), time.monotonic() + TIME_SLICE_S
             context.committer.collect()
-            self._last_index = state.index
-            while source.next_seq <= state.seq and self._read(deadline) and not self._is_at_end:
+            self._last_index, self.wait = state.index, None
+            while source.next_seq <= state.seq and self._read(deadline) and self.wait is None:
                 pass
             if source.next_seq <= state.seq or self._ending:
                 return
             tunnel = None if self.tunnel is None else self.tunnel.native
             live = LiveStream(self.publication._gate.address, tunnel, wanted, source.next_seq)
-            live.set_quota(self._quota.available_bytes)
+            self._grant_quota(live)
             while self._queue:
                 live.send(self._queue.popleft())
             context.output.add_stream(live)
@@ -227,10 +271,14 @@ class ReplaySession:
             return
         self._quota.spend(live.take_sent_bytes())
         self._quota.refill(time.monotonic())
-        live.set_quota(self._quota.available_bytes)
+        self._grant_quota(live)
         if is_stalled or not live.is_attached:
             self._detach()
             self._open_source(live.next_seq)
+
+    def _grant_quota(self, live: LiveStream) -> None:
+        """Include the bytes that accrue until the next sweep, which renews the quota."""
+        live.set_quota(0 if self._quota.is_spent else min(self._quota.available_bytes + self._sweep_bytes, sys.maxsize))
 
     def _detach(self) -> None:
         if self._live is not None:
@@ -241,7 +289,7 @@ class ReplaySession:
     def respond(self, response: Response, user: str, cluster_id: bytes) -> None:
         """Send the response to a query. Another query may follow it."""
         self._cluster_id, self.user = cluster_id, user
-        self._source = response
+        self._source, self._reached = response, None
 
     @property
     def is_ending(self) -> bool:
@@ -263,8 +311,8 @@ class ReplaySession:
         """
         if self.ended:
             return False
-        self._last_index, self._is_at_end = last_index, False
-        now = time.monotonic()
+        self._end_seq, self._last_index = end_seq, last_index
+        now, was_waiting = time.monotonic(), self.wait is not None
         self._quota.refill(now)
         try:
             if self.tunnel is not None and not self.nonce:
@@ -275,7 +323,7 @@ class ReplaySession:
         except AeronError:
             self.ended = True
             return False
-        if self._source is not None:
+        if self._source is not None and not was_waiting:
             self._source.pause()  # releases what could block a writer, until the next read
         self._check_liveness(now, sent)
         return sent > 0
@@ -319,17 +367,18 @@ class ReplaySession:
 
     def _read(self, deadline: float) -> bool:
         """Queue the source's next messages. Return False if there are none, or the time slice is used up."""
-        if self._source is None or self._ending or time.monotonic() > deadline:
+        if self._source is None or self.wait is not None or self._ending or time.monotonic() > deadline:
             return False
         try:
             messages = self._source.messages(PIECE_ROWS, self._last_index)
-            self._is_at_end = not messages
             if messages:
                 self._authorise(self)
                 self._queue.extend(() if self._ending else messages)
                 self._read_seq = self._source.next_seq - 1
             elif isinstance(self._source, Response) and self._source.is_complete:
                 self._complete()
+            else:
+                self._suspend(self._source)
         except READ_ERRORS as error:
             self._end_with(error)
         return bool(self._queue)

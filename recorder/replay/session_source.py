@@ -10,6 +10,7 @@ from seriatim.recorder.event_log import EventLog, SessionEventBatch
 from seriatim.recorder.event_log.reader import READ_BATCH_BYTES
 from seriatim.recorder.event_log.record import rows_for_peer
 from seriatim.recorder.replay.response import Response
+from seriatim.recorder.replay.waits import Wait, for_session
 from seriatim.schemas import Boolean, EventsRequest, FollowEnd, SessionEvents
 from seriatim.sequencer.replica import Replica
 
@@ -34,7 +35,7 @@ class SessionResponse(Response):
         del last_index  # only executed commands have events
         if self._is_allowed is not None:
             if (allowed := self._is_allowed()) is None:
-                return []
+                return self._suspend(for_session(self._session))
             if not allowed:
                 raise FollowRefused("the session belongs to another user", FollowEnd.NOT_ALLOWED)
             self._is_allowed = None
@@ -46,24 +47,30 @@ class SessionResponse(Response):
 
 
 class SessionSource(SessionResponse):
-    """A session's events in an inclusive range of event numbers. Waits for those that are not in the log yet.
+    """A session's events in an inclusive range of event numbers. Waits for those that the replica has not emitted yet.
+    `collect` extends the log to the replica's position.
 
     Raises PositionGone with the first available event number. Raises LogRewound with the first event number that a
     crash has rolled back, if the client saw it in the request's epoch.
     """
 
     def __init__(
-        self, log: EventLog, replica: Replica, request: EventsRequest, is_allowed: Callable[[], bool | None]
+        self,
+        log: EventLog,
+        replica: Replica,
+        collect: Callable[[], None],
+        request: EventsRequest,
+        is_allowed: Callable[[], bool | None],
     ) -> None:
         super().__init__(request.session, is_allowed)
-        self._log, self._replica = log, replica
+        self._log, self._replica, self._collect = log, replica, collect
         self._epoch = request.epoch
         """The client's epoch, until its last event is verified against the log; then 0."""
         self._next_event, self._to_event = request.from_event, request.to_event
         self._with_commands = request.commands is Boolean.TRUE
         self._schema_version = request.acting_version
-        self._known_event = self._known_seq = 0
-        """The session had at least this many events after this seq."""
+        self._logged_event = 0
+        """The log reaches at least this event of the session."""
 
     @property
     def is_complete(self) -> bool:
@@ -77,28 +84,27 @@ class SessionSource(SessionResponse):
         batch_bytes = min(READ_BATCH_BYTES, (self._to_event - self._next_event) * BYTES_PER_EVENT)
         batch = self._read_batch(self._next_event, batch_bytes)
         if batch is None:
-            self.awaited_session = 0 if self._next_event <= self._known_event else self._session
             return []
         requested = batch.between(self._next_event, self._to_event)
         self._next_event = requested.next_event
         return [self._message(piece) for piece in requested.pieces(rows_max, COMMAND_BYTES_MAX)]
 
     def _read_batch(self, event: int, batch_bytes: int = READ_BATCH_BYTES) -> SessionEventBatch | None:
-        if (batch := self._find(event, batch_bytes)) is not None:
-            return batch
-        if event > self._known_event:
-            self._known_event, self._known_seq = self._replica.last_event(self._session), self._replica.state.seq
-        if event > (last := self._known_event) or self._log.next_seq <= self._known_seq:
-            return None
-        if (batch := self._find(event, batch_bytes)) is None:  # the log may have grown since the first search
-            raise PositionGone(f"the log has none of the {last} events of session {self._session}", last + 1)
-        return batch
-
-    def _find(self, event: int, batch_bytes: int) -> SessionEventBatch | None:
+        """The batch that holds an event; None while it must be awaited. A search in vain could open every segment."""
+        if event > self._logged_event:
+            if event > (last := self._replica.last_event(self._session)):
+                self.wait = Wait((self._session, event))
+                return None
+            self._collect()
+            self._logged_event = last
         try:
-            return self._log.session_events(self._session, event, batch_bytes)
+            batch = self._log.session_events(self._session, event, batch_bytes)
         except HistoryTruncated as error:
             raise PositionGone(str(error), error.first_index) from error
+        if batch is None:
+            last = self._logged_event
+            raise PositionGone(f"the log has none of the {last} events of session {self._session}", last + 1)
+        return batch
 
     def _matches_client(self) -> bool:
         """True if the log has the same events as the client; False while that is still unknown. A crash can roll back

@@ -3,13 +3,12 @@
 import math
 import time
 from collections.abc import Callable
-from pathlib import Path
 
 import numpy as np
 
 from seriatim._common.limits import RECORDER_HOLD_S, RECORDER_LAG_S
-from seriatim.journal.storage.bounds import journal_end
 from seriatim.recorder.replay.response import Response, chunk_messages
+from seriatim.recorder.replay.waits import Wait, for_seq
 from seriatim.schemas import Message
 from seriatim.sequencer.replica import Replica
 
@@ -22,17 +21,23 @@ class ReadBarrier:
     once it can no longer be stale.
     """
 
-    def __init__(self, journal: Path, replica: Replica, may_be_stale: Callable[[], bool], seq: int) -> None:
-        self._journal, self._replica, self._may_be_stale = journal, replica, may_be_stale
+    def __init__(
+        self, journal_end: Callable[[], int], replica: Replica, may_be_stale: Callable[[], bool], seq: int
+    ) -> None:
+        self._journal_end, self._replica, self._may_be_stale = journal_end, replica, may_be_stale
         self._end_seq = seq or None
 
-    def is_passed(self, *, accepts_stale: bool = False) -> bool:
-        """True if the replica may be read."""
+    def pending(self, accepts_stale_at: float = math.inf) -> Wait | None:
+        """The remaining wait; None if the replica may be read. From the given time on, a stale journal is accepted."""
+
+        def is_end_usable(_: object = None) -> bool:
+            return not self._may_be_stale() or time.monotonic() >= accepts_stale_at
+
         if self._end_seq is None:
-            if not accepts_stale and self._may_be_stale():
-                return False
-            self._end_seq = journal_end(self._journal)
-        return self._replica.state.seq >= self._end_seq
+            if not is_end_usable():
+                return Wait(None, is_end_usable)
+            self._end_seq = self._journal_end()
+        return None if self._replica.state.seq >= self._end_seq else for_seq(self._end_seq)
 
 
 class TableSource(Response):
@@ -51,7 +56,6 @@ class TableSource(Response):
         has_rows: Callable[[np.ndarray], bool] | None = None,
     ) -> None:
         self._has_rows, self._held_until = has_rows, time.monotonic() + RECORDER_HOLD_S
-        self._held_seq: int | None = None
         self._stale_response_at = math.inf if has_rows is None else time.monotonic() + STALE_DELAY_S
         self._replica, self._barrier = replica, barrier
         self._read, self._header = read, header
@@ -63,13 +67,13 @@ class TableSource(Response):
 
     def messages(self, rows_max: int, last_index: int | None = None) -> list[bytes]:
         del last_index  # the table reflects only executed commands
-        if self._is_sent or not self._barrier.is_passed(accepts_stale=time.monotonic() >= self._stale_response_at):
+        if self._is_sent:
             return []
-        if (seq := self._replica.state.seq) == self._held_seq and time.monotonic() < self._held_until:
-            return []
-        rows = self._read()
-        if self._held_seq is None and self._has_rows is not None and self._has_rows(rows):
-            self._held_seq = seq
-            return []
+        if (wait := self._barrier.pending(self._stale_response_at)) is not None:
+            return self._suspend(wait)
+        seq, rows = self._replica.state.seq, self._read()
+        if self._has_rows is not None and self._has_rows(rows):
+            self._has_rows, held_until = None, self._held_until
+            return self._suspend(for_seq(seq + 1, lambda _: time.monotonic() >= held_until))
         self._is_sent = True
         return chunk_messages(rows, rows_max, self._header)

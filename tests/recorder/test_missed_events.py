@@ -368,7 +368,7 @@ def test_a_client_learns_the_number_of_its_first_rolled_back_event(tmp_path: Pat
     def query(last_seen: int, to_event: int, epoch: int) -> SessionSource:
         fields = {"session": session, "from_event": last_seen + 1, "to_event": to_event, "epoch": epoch}
         request = EventsRequest(correlation_id=1, proof=bytes(32), user="", commands=Boolean.FALSE, **fields)
-        return SessionSource(events, replica, request, lambda: True)
+        return SessionSource(events, replica, lambda: None, request, lambda: True)
 
     with EventLog(log) as events, Replica() as replica, JournalReader(journal) as reader:
         replay((block.data for block in reader), replica)
@@ -389,7 +389,8 @@ def test_a_client_learns_the_number_of_its_first_rolled_back_event(tmp_path: Pat
 
 def test_a_client_of_a_relaxed_node_continues_although_its_last_event_was_truncated(copied: Path):
     segment_path(copied / "log", 1).unlink()
-    with EventLog(copied / "log") as events, Replica() as replica:
+    with EventLog(copied / "log") as events, Replica() as replica, JournalReader(copied / "journal") as reader:
+        replay((block.data for block in reader), replica)
         with pytest.raises(HistoryTruncated) as truncated:
             events.session_events(1, 1)
         first = truncated.value.first_index
@@ -397,7 +398,7 @@ def test_a_client_of_a_relaxed_node_continues_although_its_last_event_was_trunca
         def query(from_event: int) -> SessionSource:
             fields = {"session": 1, "from_event": from_event, "to_event": first, "epoch": 1}
             request = EventsRequest(correlation_id=1, proof=bytes(32), user="", commands=Boolean.FALSE, **fields)
-            return SessionSource(events, replica, request, lambda: True)
+            return SessionSource(events, replica, lambda: None, request, lambda: True)
 
         assert [decode(message).first_event for message in query(first).messages(100)] == [first]
         with pytest.raises(PositionGone) as gone:
