@@ -83,7 +83,8 @@ fn hashicorp_487_a_transfer_under_load_takes_one_term() {
 #[test]
 fn raft_rs_369_a_successor_may_wake_after_its_transfer_was_abandoned() {
     let mut scenario = Scenario::with(3, 1, |_| {});
-    let ([leader, successor], logons) = (scenario.roles(), scenario.count(Count::Logons));
+    scenario.await_logons();
+    let ([leader, successor], logons) = (scenario.roles(), scenario.net_logons());
     scenario.request(leader, Request::Transfer(id(successor)));
     scenario.until(1, |scenario| scenario.count(Count::Transfers) == 1);
     scenario.inject(Fault::Pause, successor, FAILOVER);
@@ -92,7 +93,8 @@ fn raft_rs_369_a_successor_may_wake_after_its_transfer_was_abandoned() {
     scenario.expect_progress();
     scenario.run(2 * FAILOVER);
     scenario.expect_progress();
-    assert_eq!(scenario.count(Count::Logons), logons);
+    scenario.settle();
+    assert_eq!(scenario.net_logons(), logons);
     scenario.finish();
 }
 
@@ -156,15 +158,18 @@ fn tikv_16429_the_follower_that_is_cut_off_last_campaigns_in_an_idle_cluster() {
 /// majority was left for a while.
 #[test]
 fn aeron_590_logons_outlast_a_long_time_without_a_majority() {
-    let mut scenario = Scenario::new(3);
-    let ([leader, follower], logons) = (scenario.roles(), scenario.count(Count::Logons));
-    let outage = scenario.resume_logon_timeouts() + FAILOVER;
-    scenario.inject(Fault::Crash, leader, FOR_EVER);
-    scenario.inject(Fault::Crash, follower, outage);
-    scenario.run(outage);
-    scenario.expect_progress();
-    scenario.world.clear_faults();
-    scenario.settle();
-    assert_eq!(scenario.count(Count::Logons), logons);
-    scenario.finish();
+    for seed in 0..8 {
+        let mut scenario = Scenario::with(3, seed, |_| {});
+        scenario.await_logons();
+        let ([leader, follower], logons) = (scenario.roles(), scenario.net_logons());
+        let outage = scenario.resume_logon_timeouts() + FAILOVER;
+        scenario.inject(Fault::Crash, leader, FOR_EVER);
+        scenario.inject(Fault::Crash, follower, outage);
+        scenario.run(outage);
+        scenario.expect_progress();
+        scenario.world.clear_faults();
+        scenario.settle();
+        assert_eq!(scenario.net_logons(), logons, "seed {seed}");
+        scenario.finish();
+    }
 }

@@ -3,6 +3,8 @@
 use cluster::config::MemberId;
 use cluster::consensus::Consensus;
 use cluster::request::{Refusal, Request};
+use messages::session_end::SessionEnd;
+use sequencer::replica::{Applied, Replica};
 use simulator::faults::{Fault, Faults};
 use simulator::report::Count;
 use simulator::servers::cluster::Cluster;
@@ -104,6 +106,34 @@ impl Scenario {
         let [leader] = self.roles();
         let node = self.cluster().member(leader).and_then(|member| member.node()).expect("the leader has a node");
         node.resume_timeout_ns / self.timeout_ns + 1
+    }
+
+    /// Returns the number of logons, less one for each logoff: the workload logs off at random, and then on again.
+    pub fn net_logons(&mut self) -> u64 {
+        self.count(Count::Logons) - self.logoffs()
+    }
+
+    fn logoffs(&mut self) -> u64 {
+        let (mut replica, mut logoffs) = (Replica::default(), 0);
+        for block in self.cluster().checker.log() {
+            let applied = replica.apply_block(block, |_, applied, _| {
+                logoffs += u64::from(matches!(applied, Applied::SessionClosed { end: SessionEnd::Logoff, .. }));
+            });
+            applied.expect("the checker has executed the block");
+        }
+        logoffs
+    }
+
+    /// Runs under load until every client is logged on and knows it. Only such a client resumes its logon.
+    pub fn await_logons(&mut self) {
+        loop {
+            self.settle();
+            let logoffs = self.logoffs();
+            self.expect_progress();
+            if self.logoffs() == logoffs {
+                return;
+            }
+        }
     }
 
     pub fn run(&mut self, timeouts: i64) {

@@ -206,7 +206,8 @@ fn a_voter_is_not_removed_just_after_another_has_crashed() {
 #[test]
 fn inherited_logons_wait_while_the_new_leaders_disk_is_full() {
     let mut scenario = Scenario::with(3, 1, |profile| profile.tick_interval_ns = 1_000_000_000);
-    let ([leader], logons) = (scenario.roles(), scenario.count(Count::Logons));
+    scenario.await_logons();
+    let ([leader], logons) = (scenario.roles(), scenario.net_logons());
     let outage = scenario.resume_logon_timeouts() + FAILOVER;
     (0..3).for_each(|member| scenario.inject(Fault::FullDisk, member, FOR_EVER));
     scenario.until(2, |scenario| (0..3).all(|member| !scenario.consensus(member).is_disk_healthy()));
@@ -216,22 +217,34 @@ fn inherited_logons_wait_while_the_new_leaders_disk_is_full() {
     scenario.world.clear_faults();
     scenario.expect_progress();
     scenario.settle();
-    assert_eq!(scenario.count(Count::Logons), logons);
+    assert_eq!(scenario.net_logons(), logons);
     scenario.finish();
 }
 
 #[test]
 fn only_the_member_whose_state_differs_stops_even_if_it_leads() {
-    let mut scenario = Scenario::new(3);
-    let [leader, follower, other] = scenario.roles();
-    scenario.inject(Fault::Crash, other, 2 * FAILOVER);
-    scenario.inject(Fault::Diverge, leader, 0);
-    scenario.inject(Fault::Restart, follower, 1);
-    scenario.until(2 * FAILOVER, |scenario| scenario.count(Count::Promotions) == 2);
-    assert_eq!(scenario.roles(), [leader]);
-    scenario.until(3 * FAILOVER, |scenario| scenario.cluster().has_failed(leader));
-    scenario.expect_progress();
-    scenario.finish();
+    for seed in 0..8 {
+        let mut scenario = Scenario::with(3, seed, |_| {});
+        let [leader, follower, other] = scenario.roles();
+        scenario.inject(Fault::Crash, other, FOR_EVER);
+        scenario.run(1); // a hash that is still in transit would complete the majority against the leader
+        scenario.inject(Fault::Diverge, leader, 0);
+        // The follower wins an election if it has a block that the leader has lost.
+        let is_elected = (0..20).any(|_| {
+            let promotions = scenario.count(Count::Promotions);
+            scenario.inject(Fault::Restart, follower, 1);
+            scenario.until(2 * FAILOVER, |scenario| scenario.count(Count::Promotions) > promotions);
+            scenario.run(1);
+            scenario.cluster().leader() == Some(leader)
+        });
+        assert!(is_elected, "seed {seed}");
+        scenario.expect_progress();
+        assert_eq!(scenario.roles(), [leader], "one member cannot outvote another");
+        scenario.world.clear_faults();
+        scenario.until(FAILOVER, |scenario| scenario.cluster().has_failed(leader));
+        scenario.expect_progress();
+        scenario.finish();
+    }
 }
 
 #[test]
