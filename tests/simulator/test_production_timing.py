@@ -7,6 +7,7 @@ from decimal import Decimal
 from itertools import pairwise
 from pathlib import Path
 from statistics import median
+from typing import Any
 
 import pytest
 
@@ -270,3 +271,24 @@ def test_a_subclass_of_failover_venue_needs_no_subscriptions():
     venue = type("Staging", (FailoverVenue,), dict.fromkeys(methods))(3)
     with pytest.raises(ConfigError, match="Staging has no subscriptions"):
         venue.subscribe("news")
+
+
+@pytest.mark.parametrize(
+    ("options", "blocks_max"), [({}, 75), ({"durability": "relaxed"}, 8), ({"nodes": 3}, 75)], ids=str
+)
+def test_a_steady_load_takes_one_block_per_flush_and_a_lone_order_one_block(options: dict[str, Any], blocks_max: int):
+    """A simulated flush takes 0.35 ms on average, and a `relaxed` node commits every 3 ms. The load lasts 20 ms."""
+    with calm_venue(**options) as (venue, client):
+
+        def blocks_for(cl_ord_ids: range, interval_s: float) -> int:
+            first = venue.order
+            for cl_ord_id in cl_ord_ids:
+                client.submit(order(cl_ord_id))
+                venue.advance(interval_s)
+            venue.run_until(lambda: venue.order.last_order_id == cl_ord_ids[-1])
+            return venue.order.index - first.index
+
+        client.call(order(1))  # so that no idle tick is due
+        venue.advance(0.01)
+        assert blocks_for(range(2, 22), 0.01) == 20
+        assert blocks_for(range(22, 1_022), 20e-6) <= blocks_max
