@@ -213,7 +213,8 @@ class ReplaySession:
             wait = for_seq(source.next_seq, self._may_have_more)
             self._is_ahead_of_journal = isinstance(source, JournalSource) and not self._has_begun(self._end_seq)
         # A source that lacks what it was woken for, as while its files are replaced, would be woken again at once.
-        self.wait = Wait(None, lambda _: True) if wait.position == self._reached is not None else wait
+        is_repeated = self._reached is not None and wait.position == self._reached
+        self.wait = Wait(None, lambda _: True) if is_repeated else wait
 
     def _has_begun(self, end_seq: int) -> bool:
         """True if the follower's start does not lie beyond the next command of a journal that ends at `end_seq`."""
@@ -374,7 +375,7 @@ class ReplaySession:
             if messages:
                 self._authorise(self)
                 self._queue.extend(() if self._ending else messages)
-                self._read_seq = self._source.next_seq - 1
+                self._read_seq = max(self._source.next_seq - 1, 0)
             elif isinstance(self._source, Response) and self._source.is_complete:
                 self._complete()
             else:
