@@ -31,7 +31,7 @@ impl Default for LagTracker {
 }
 
 impl LagTracker {
-    /// Records that the end was at `end` at `time_ns`. Marks may come in any order. Omitting one can only raise the lag.
+    /// Records that the end was at `end` at `time_ns`. Marks may come in any order; omitting one only raises the lag.
     pub fn mark(&mut self, end: u64, time_ns: i64) {
         let is_close =
             |&(last, last_ns): &(u64, i64)| last <= end && time_ns.saturating_sub(last_ns) < LAG_MARK_INTERVAL_NS;
@@ -116,7 +116,7 @@ impl ReportClock {
     }
 
     /// Returns the time at which the feed ended with `packet`, if its `message` shows that. `next_number` is the
-    /// receiver's. A publisher of an earlier release reports nothing, so its packets count as prompt unless they are late.
+    /// receiver's. A publisher of an earlier release reports nothing, so its packets count as prompt unless late.
     #[inline]
     pub fn end_time_ns(&mut self, message: &[u8], packet: &Packet, next_number: u64, now_ns: i64) -> Option<i64> {
         if ReadBuf::new(message).get_u16_at(VERSION_OFFSET) < REPORTS_SINCE_VERSION {
