@@ -223,6 +223,8 @@ class Publisher(LogBuilder[Feed]):
         self._opener = FeedOpener(config, cluster_id, lambda: (self._market, self))
 
     def _open_service(self, aeron: Aeron, stack: ExitStack) -> Feed:
+        if self.config.back_pressure:
+            self._request_back_pressure(aeron, stack, self._sharing.set_seq_counter)
         feed = self._opener(aeron, stack)
         stack.callback(self._output.set_outboxes, [])
         self._output.set_outboxes(feed.outboxes)

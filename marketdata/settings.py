@@ -113,6 +113,7 @@ class PublisherConfig:
     archive: Directory of a public log that receives segments before they are removed.
     cluster: The cluster file, if the journal is a member's. A publisher whose journal begins too late to compute the
         feed's numbers then copies them from another member, instead of beginning a feed of its own.
+    back_pressure: While this publisher works but falls behind, the node on its driver slows the heaviest senders.
     """
 
     journal: Path
@@ -134,6 +135,7 @@ class PublisherConfig:
     keep_ns: Annotated[int, Range(0, hint="None for no age limit")] | None = None
     archive: Path | None = None
     cluster: Path | None = None
+    back_pressure: bool = False
 
     def __post_init__(self, key_file: Path | str | None) -> None:
         object.__setattr__(self, "key", resolve_key(self.key, key_file))

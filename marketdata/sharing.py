@@ -21,7 +21,13 @@ class ReplicaSharing:
     def __init__(self, own: JournalFollower, output: MarketOutput, reader: JournalReader, key: bytes) -> None:
         self._own, self._output, self._reader, self._key = own, output, reader, key
         self._host: JournalFollower | None = None
+        self._seq_counter = 0
         own.agent.set_market_output(output)
+
+    def set_seq_counter(self, address: int) -> None:
+        """Report the progress of the publisher's own follower here. A host reports its own."""
+        self._seq_counter = address
+        self._own.agent.set_seq_counter(address)
 
     @property
     def is_joined(self) -> bool:
@@ -57,6 +63,7 @@ class ReplicaSharing:
             OverrideWatcher(lambda: self._reader, self._key).attach(replica)
             self._own, self._host = JournalFollower(self._reader, replica, self._own.wake), None
             self._own.agent.set_market_output(self._output)
+            self.set_seq_counter(self._seq_counter)
             log.info("the publisher continues on its own replica while a log cannot be written")
         return self._own
 

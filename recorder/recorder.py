@@ -165,7 +165,7 @@ class Recorder(LogBuilder[Endpoints]):
 
     def _open_service(self, aeron: Aeron, stack: ExitStack) -> Endpoints:
         if self.config.back_pressure:
-            self._request_back_pressure(aeron, stack)
+            self._request_back_pressure(aeron, stack, self._follower.agent.set_seq_counter)
         return self._opener(aeron, stack)
 
     def _serve(self) -> bool:

@@ -24,6 +24,7 @@ from seriatim.tools.options.param_types import ClusterFile, Integer, NonEmptyPat
 from seriatim.tools.options.retention import retention_options
 from seriatim.tools.options.service import service
 from seriatim.tools.options.shared import (
+    back_pressure_option,
     channels_option,
     driver_option,
     is_given,
@@ -77,6 +78,7 @@ PROCESS_OPTIONS = "key_file", "once", "with_parent", "parent_pid", "log_file", "
 @option("--segment-mib", type=Integer(1, 65_536), default=256, help="Public log segment size, in MiB.")
 @retention_options("public log")
 @option("--low-latency", is_flag=True, help="Busy-spin when idle: lowest latency, but uses a whole core.")
+@back_pressure_option
 @option("--once", is_flag=True, help="Build or repair the public log and exit without publishing.")
 @service("publisher state")
 def command(*, key_file: Path | None, once: bool, parent_exited: Callable[[], bool], **options: Any) -> dict[str, Any]:
@@ -159,6 +161,7 @@ def companion_config(text: str, recorder: RecorderConfig) -> PublisherConfig:
                 message = f"{parameter.opts[0]} applies to the whole process, not to the publisher alone"
                 raise click.BadParameter(message, param_hint="--marketdata")
         options = {name: value for name, value in context.params.items() if name not in PROCESS_OPTIONS}
+        options["back_pressure"] |= recorder.back_pressure
         return publisher_config(key=recorder.key, **options)
 
 

@@ -29,6 +29,7 @@ from seriatim.tools.options.param_types import ClusterFile, Integer, NonEmptyPat
 from seriatim.tools.options.retention import fix_hold_option, retention_options
 from seriatim.tools.options.service import service
 from seriatim.tools.options.shared import (
+    back_pressure_option,
     beyond_loopback_option,
     channels_option,
     driver_option,
@@ -73,11 +74,7 @@ from seriatim.venue.runtime.signals import stop_signals
     help="Also publish the market data, from the same replica. OPTIONS are those of `seriatim marketdata`, as one "
     "quoted string, which may be empty.",
 )
-@option(
-    "--back-pressure",
-    is_flag=True,
-    help="Have the node slow its heaviest senders while this recorder works but falls behind.",
-)
+@back_pressure_option
 @option("--once", is_flag=True, help="Exit after catching up with the journal.")
 @service("recorder state")
 def command(

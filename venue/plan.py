@@ -156,10 +156,10 @@ def add_options(components: list[Component], venue: VenueFile, files: SettingsFi
 
 
 def add_back_pressure(components: list[Component], journal: Path, setting: bool | None) -> None:
-    """Have the recorders ask for back pressure if `setting` is true, or if it is None and the venue is new."""
+    """Have recorders and publishers ask for back pressure if `setting` is true, or if it is None and the venue is new."""
     if _is_new_venue(journal) if setting is None else setting:
         for process in (component.supervised for component in components):
-            if process.subcommand == "recorder":
+            if process.subcommand in ("recorder", "marketdata"):
                 process.command.append("--back-pressure")
 
 

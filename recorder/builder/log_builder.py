@@ -182,14 +182,11 @@ class LogBuilder(ABC, Generic[S]):
         self._committer = self._stack.enter_context(committer)
         self._stack.enter_context(link)
 
-    def _request_back_pressure(self, aeron: Aeron, stack: ExitStack) -> None:
-        """Show the node this service's progress until `stack` closes, so that its intake follows."""
-        counter, agent = (
-            aeron.add_counter(READER_SEQ_TYPE_ID, "reader seq", self._reader.meta.cluster_id),
-            self._follower.agent,
-        )
-        stack.callback(lambda _: agent.set_seq_counter(0), counter)  # keeps the counter alive
-        agent.set_seq_counter(counter.address)
+    def _request_back_pressure(self, aeron: Aeron, stack: ExitStack, set_counter: Callable[[int], None]) -> None:
+        """Show the node this service's progress until `stack` closes. `set_counter` is that of its follower."""
+        counter = aeron.add_counter(READER_SEQ_TYPE_ID, "reader seq", self._reader.meta.cluster_id)
+        stack.callback(lambda _: set_counter(0), counter)  # keeps the counter alive until then
+        set_counter(counter.address)
 
     @property
     @abstractmethod

@@ -48,6 +48,11 @@ new_journal_option = option(
     type=NonEmptyPath(file_okay=False),
     help="Keep the journal in this new directory. [default: a temporary one]",
 )
+back_pressure_option = option(
+    "--back-pressure",
+    is_flag=True,
+    help="Have the node slow its heaviest senders while this process works but falls behind.",
+)
 beyond_loopback_option = option(
     "--listen-beyond-loopback",
     is_flag=True,
