@@ -122,9 +122,14 @@ class EventOutput:
         """
 
     def add_stream(self, stream: LiveStream) -> None: ...
-    def wake_after(self, replica: Replica, awaited: Sequence[tuple[int, int]]) -> None:
-        """Wake the backlog's waiter once a session has passed the event number that is given with it, or the log the
-        seq that is given with session 0. Replaces the previous call's list.
+    def wake_at(self, replica: Replica, awaited: Sequence[tuple[int, int]]) -> None:
+        """Wake the backlog's waiter once for each position: when a session exists and has the number of events that is
+        given with it, or the log the seq that is given with session 0. Replaces the previous call's list.
+        """
+
+    def take_wakeups(self) -> tuple[list[tuple[int, int]], bool]:
+        """Return the positions that were reached since the last call, and whether a stream has detached. It never waits
+        for the execution of blocks.
         """
 
     def close_ring(self) -> None: ...

@@ -68,8 +68,10 @@ pub fn rows(
 /// Returns the fields of `UnconfirmedSession`: for each session whose client has not confirmed all reports, and for
 /// each source session with reports that a drop copy still needs.
 pub fn unconfirmed(ledger: &FixLedger, replica: &Replica) -> Vec<(u32, String, u64, i64)> {
+    let ids = replica.sessions().find_named(&[b"FIX"]);
+    let states = Vec::from_iter(ids.into_iter().filter_map(|id| Some((id, ledger.gateway_state(id)?))));
     let mut holds = Vec::new();
-    for (session, state) in ledger.gateway_states() {
+    for &(session, state) in &states {
         let Some(name) = replica.sessions().get(session).and_then(|session| session.name.as_ref()) else { continue };
         let (name, time_ns) = (String::from_utf8_lossy(&name[..]), ledger.last_event_ns(session));
         let name = name.trim_end_matches('\0');
@@ -77,7 +79,7 @@ pub fn unconfirmed(ledger: &FixLedger, replica: &Replica) -> Vec<(u32, String, u
         if state.copies.is_empty() {
             continue;
         }
-        holds.extend(ledger.gateway_states().filter_map(|(source, reports)| {
+        holds.extend(states.iter().filter_map(|&(source, reports)| {
             let event = state.copies.first_needed(source).filter(|event| *event <= reports.last_report())?;
             Some((source, format!("{name}/source-{source}"), event, time_ns))
         }));

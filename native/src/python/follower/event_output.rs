@@ -1,6 +1,7 @@
 //! The recorder's output: events go to the live streams, the event log's ring, the ledger and the log's next record.
 
 use super::capture::Capture;
+use super::excerpt::Recipients;
 use super::live_stream::{ExecutedRun, LiveStream};
 use super::records::{Backlog, RecordQueue, SealedRecord, Span};
 use crate::forked::IN_PLACE_ENTRIES_MAX;
@@ -8,7 +9,7 @@ use crate::python::buffer::slice_bytes;
 use crate::python::call::{detached, lock};
 use crate::python::ledger::{FixLedger, LedgerHandle};
 use crate::python::recording::RecordingHandle;
-use crate::python::replica::{ReplicaHandle, closed, last_event};
+use crate::python::replica::{ReplicaHandle, closed};
 use crate::python::session_index::RecordIndexHandle;
 use crate::sequencer::recording::Recording;
 use engine::logic::ROW_INDEX;
@@ -27,12 +28,24 @@ const RING_BYTES: usize = 8 << 20;
 /// The records up to a position, each captured session with its event number there, and their checkpoints.
 type Checkpoints = (Vec<SealedRecord>, Vec<(u32, u64)>, Capture);
 
+/// A session and its number of events, or session 0 and a seq.
+type Position = (u32, u64);
+
 #[pyclass(frozen, module = "seriatim._core.follower")]
 pub struct EventOutput {
     ledger: Py<LedgerHandle>,
     recording: Py<RecordingHandle>,
     backlog: Py<Backlog>,
     state: Mutex<State>,
+    /// Locked only to add or take one, so that Python can check them while blocks are executed.
+    wakeups: Mutex<Wakeups>,
+}
+
+/// The reasons for which Python was woken.
+#[derive(Default)]
+struct Wakeups {
+    reached: Vec<Position>,
+    has_detached: bool,
 }
 
 #[derive(Default)]
@@ -40,18 +53,23 @@ struct State {
     records: RecordQueue,
     ring: Option<Transmitter>,
     streams: Vec<Py<LiveStream>>,
-    /// Python is woken once one of these sessions has passed its event number, or session 0 its seq.
-    awaited: Vec<(u32, u64)>,
+    recipients: Recipients,
+    /// Python is woken once for each of these, when the replica reaches it.
+    awaited: Vec<Position>,
     events: usize,
     message: Vec<u8>,
 }
 
 impl State {
-    fn wake_if_reached(&mut self, replica: &Replica, backlog: &Backlog) {
-        let position = |session| if session == 0 { replica.position().seq } else { last_event(replica, session) };
-        if self.awaited.iter().any(|&(session, seen)| position(session) > seen) {
-            self.awaited.clear();
-            backlog.wakeup.wake();
+    fn wake_if_reached(&mut self, replica: &Replica, output: &EventOutput) {
+        let is_reached = |&mut (session, number): &mut Position| match session {
+            0 => replica.position().seq >= number,
+            _ => replica.sessions().get(session).is_some_and(|session| session.event_count >= number),
+        };
+        let mut reached = self.awaited.extract_if(.., is_reached).peekable();
+        if reached.peek().is_some() {
+            lock(&output.wakeups).reached.extend(reached);
+            output.backlog().wakeup.wake();
         }
     }
 }
@@ -62,7 +80,7 @@ impl LockedOutput<'_> {
     /// Prepares for blocks of this epoch.
     pub fn begin_run(&mut self, epoch: Option<u32>) -> EventRun<'_> {
         let (ledger, recording) = (self.0.ledger.get().lock(), self.0.recording.get().lock());
-        let mut run = EventRun { state: &mut self.1, backlog: self.0.backlog(), ledger, recording, starts: [0; 4] };
+        let mut run = EventRun { state: &mut self.1, output: self.0, ledger, recording, starts: [0; 4] };
         if run.state.records.ends_before(epoch) {
             run.seal();
         }
@@ -75,7 +93,7 @@ impl LockedOutput<'_> {
 /// The output while blocks are executed.
 pub struct EventRun<'a> {
     state: &'a mut State,
-    backlog: &'a Backlog,
+    output: &'a EventOutput,
     ledger: MutexGuard<'a, FixLedger>,
     pub recording: MutexGuard<'a, Recording>,
     /// Where this run's events, terms, eventless commands and gateway commands begin in the open record.
@@ -99,14 +117,15 @@ impl EventRun<'_> {
         let run =
             ExecutedRun { span, blocks, rows, terms, record: &state.message, attribution: &attribution, commands };
         let stream_count = state.streams.len();
-        state.streams.retain(|stream| stream.get().deliver(&run, replica));
+        state.streams.retain(|stream| stream.get().deliver(&run, replica, &mut state.recipients));
         if state.streams.len() < stream_count {
-            self.backlog.wakeup.wake();
+            lock(&self.output.wakeups).has_detached = true;
+            self.output.backlog().wakeup.wake();
         }
         self.ledger.apply(Record { rows, eventless, commands, epoch: span.epoch }, Some(replica));
         open.attribution.extend_from_slice(&attribution);
         state.events += rows.len();
-        state.wake_if_reached(replica, self.backlog);
+        state.wake_if_reached(replica, self.output);
         if state.records.extend(span, size_of_val(open.events.as_slice())) {
             self.seal();
         }
@@ -137,7 +156,7 @@ impl EventRun<'_> {
         }
         span.encode(slice_bytes(&open.events), size_of::<EventRow>(), 0, &open.terms, &mut record.data);
         self.recording.begin_record(open.events);
-        self.state.records.push(span, record, self.backlog);
+        self.state.records.push(span, record, self.output.backlog());
     }
 }
 
@@ -160,7 +179,7 @@ impl EventOutput {
     #[new]
     fn new(recording: Py<RecordingHandle>, ledger: Py<LedgerHandle>, backlog: Py<Backlog>) -> Self {
         recording.get().lock().begin_record(Vec::new());
-        Self { ledger, recording, backlog, state: Mutex::default() }
+        Self { ledger, recording, backlog, state: Mutex::default(), wakeups: Mutex::default() }
     }
 
     fn open_ring(&self, py: Python<'_>, folder: PathBuf, last_seq: u64) -> PyResult<()> {
@@ -200,14 +219,20 @@ impl EventOutput {
         });
     }
 
-    fn wake_after(&self, py: Python<'_>, replica: &ReplicaHandle, awaited: Vec<(u32, u64)>) {
+    fn wake_at(&self, py: Python<'_>, replica: &ReplicaHandle, awaited: Vec<Position>) {
         py.detach(|| {
             let mut state = lock(&self.state);
+            lock(&self.wakeups).reached.reserve(awaited.len());
             state.awaited = awaited;
             if let Some(replica) = replica.lock().as_deref() {
-                state.wake_if_reached(replica, self.backlog());
+                state.wake_if_reached(replica, self);
             }
         });
+    }
+
+    fn take_wakeups(&self) -> (Vec<Position>, bool) {
+        let mut wakeups = lock(&self.wakeups);
+        (wakeups.reached.drain(..).collect(), take(&mut wakeups.has_detached))
     }
 
     #[getter]

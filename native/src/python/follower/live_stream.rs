@@ -1,7 +1,7 @@
 //! The stream of a remote follower that has caught up. It gets each run of blocks, or its events, as soon as that is
 //! executed. Back pressure, a spent quota or a loss of access detach it, and Python continues from its position.
 
-use super::excerpt::Excerpt;
+use super::excerpt::{Excerpt, Recipients};
 use super::outbox::Outbox;
 use super::records::Span;
 use crate::engine::instruments::InstrumentRow;
@@ -78,7 +78,7 @@ impl Stream {
         self.sent_bytes < self.quota_bytes && (*user == OPERATOR || !replica.engine().user_status(user).is_disabled())
     }
 
-    fn send_run(&mut self, run: &ExecutedRun) {
+    fn send_run(&mut self, run: &ExecutedRun, recipients: &mut Recipients) {
         if !self.subscription.wants_events {
             let from_seq = self.next_seq;
             let is_new = |block: SealedBlock| block.first_seq + u64::from(block.count) > from_seq;
@@ -88,7 +88,8 @@ impl Stream {
         let mut excerpt = std::mem::take(&mut self.excerpt);
         let selection = self.subscription.selection.as_ref().map(|handle| &handle.get().0);
         if self.subscription.wants_commands {
-            excerpt.fill(selection, run.rows, run.commands, run.attribution);
+            let is_excluded = selection.is_some_and(|selection| recipients.exclude(selection, run));
+            excerpt.fill(selection, run.rows, if is_excluded { &[] } else { run.commands }, run.attribution);
         }
         match selection {
             Some(_) => self.write_excerpt(run.span, &excerpt),
@@ -181,11 +182,11 @@ pub struct LiveStream(Mutex<Stream>);
 
 impl LiveStream {
     /// Sends a run. Returns false once the stream is detached.
-    pub fn deliver(&self, run: &ExecutedRun, replica: &Replica) -> bool {
+    pub fn deliver(&self, run: &ExecutedRun, replica: &Replica, recipients: &mut Recipients) -> bool {
         let stream = &mut *lock(&self.0);
         stream.is_attached = stream.is_attached && run.span.first_seq <= stream.next_seq && stream.may_send(replica);
         if stream.is_attached && run.span.next_seq > stream.next_seq {
-            stream.send_run(run);
+            stream.send_run(run, recipients);
             stream.next_seq = run.span.next_seq;
             stream.flush();
         }
