@@ -31,6 +31,7 @@ pytestmark = pytest.mark.system
 
 BASKET = text_frame(json.dumps([{"op": "place", "order": {**ORDER, "time_in_force": "ioc"}}] * 1_000))
 """Its response has about 300 KB."""
+PINGS = Frame(Opcode.PING, bytes(125)).serialize(mask=True) * 1_000
 READY = b'{"ready":true}'
 PAGE = b"GET /page/index.html HTTP/1.1\r\nHost: venue\r\n"
 Gateway = tuple[Deployment, int, ssl.SSLContext | None]
@@ -130,7 +131,20 @@ def test_the_relay_closes_without_a_reset_and_drops_a_client_that_does_not_read(
                 time.sleep(0.05)
                 client.sendall(PONG)
         with raw_websocket(venue.web.port, "/market/stream", "viewer") as client:
-            pings = Frame(Opcode.PING, bytes(125)).serialize(mask=True) * 1_000
             for _ in range(100):  # more pongs than the kernel holds
-                client.sendall(pings)
+                client.sendall(PINGS)
             wait_for(lambda: drops(venue.deployment.gateway, "main", "slow_consumer"))
+
+
+def test_a_subscriber_that_pings_faster_than_it_reads_is_dropped(tmp_path: Path):
+    def outpace_the_pongs() -> None:
+        for _ in range(500):
+            client.sendall(PINGS)
+            client.recv(1_024)
+
+    with (
+        market(tmp_path) as venue,
+        raw_websocket(venue.port, "/", "viewer") as client,
+        pytest.raises(ConnectionError),
+    ):
+        outpace_the_pongs()

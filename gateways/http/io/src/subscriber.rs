@@ -27,6 +27,8 @@ const SILENCE_NS: i64 = 19 * SECOND_NS / 2;
 const RESUBSCRIBE_INTERVAL_NS: i64 = SECOND_NS / 10;
 /// Maximum number of socket reads from one client before the other clients are served.
 const READS_MAX: usize = 16;
+/// Pongs that may be queued before the output is next empty. A client could otherwise ping faster than it reads.
+const PONG_BYTES_MAX: usize = 1024 * 1024;
 /// Small frames are coalesced into writes of about this size.
 const COALESCE_BYTES: usize = 64 * 1024;
 /// The socket's send buffer size, which the kernel doubles.
@@ -87,6 +89,8 @@ pub struct WebSocketClient {
     /// Queued frames. `sent_bytes` bytes of the first have been written.
     outbound: VecDeque<SharedFrame>,
     sent_bytes: usize,
+    /// The pongs that were queued since `outbound` was last empty.
+    pong_bytes: usize,
     connected_ns: i64,
     subscribed_ns: i64,
     life: LifeCycle,
@@ -109,6 +113,7 @@ impl WebSocketClient {
             subscription: None,
             outbound: VecDeque::new(),
             sent_bytes: 0,
+            pong_bytes: 0,
             connected_ns: now_ns,
             subscribed_ns: i64::MIN / 2,
             life: LifeCycle::new(now_ns),
@@ -200,7 +205,11 @@ impl WebSocketClient {
         let received = codec.receive(input, &mut consumed, &mut responses);
         self.peer.connection.consume(consumed);
         if !responses.is_empty() {
+            self.pong_bytes = responses.len() + if self.outbound.is_empty() { 0 } else { self.pong_bytes };
             self.outbound.push_back(responses.into());
+        }
+        if self.pong_bytes > PONG_BYTES_MAX {
+            self.abort(CloseReason::SlowConsumer, SLOW_CONSUMER);
         }
         match received {
             Received::Nothing => return false,
