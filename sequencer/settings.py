@@ -4,6 +4,7 @@ with Replica.load(…) as replica:
     venue_settings(replica).sessions
 """
 
+import heapq
 from collections.abc import Iterator
 from dataclasses import dataclass
 
@@ -95,7 +96,15 @@ def _account_names(engine: memoryview) -> tuple[tuple[str, bytes, int], ...]:
 
 def session_settings(snapshot: Sections, logic_version: int) -> tuple[SessionSettings, ...]:
     """All sessions in a replica's snapshot, by ascending id."""
-    return tuple(_sessions(snapshot.open(b"SESS"), _copies(snapshot.open(b"COPY")), logic_version))
+    listed = _sessions(snapshot.open(b"SESS"), _copies(snapshot.open(b"COPY")), logic_version)
+    expired = _expired_sessions(snapshot.open(b"EXPI")) if b"EXPI" in snapshot else ()
+    return tuple(heapq.merge(listed, expired, key=lambda session: session.id))
+
+
+def _expired_sessions(reader: SectionReader) -> Iterator[SessionSettings]:
+    for _ in range(reader.take("I")[0]):
+        first, last = reader.take("II")
+        yield from (SessionSettings(each, "", Roles(0), False, True, ()) for each in range(first, last + 1))
 
 
 def _copies(reader: SectionReader) -> dict[int, list[int]]:

@@ -56,7 +56,9 @@ from seriatim.engine.reference import (
     ownership,
     phases,
     queries,
+    release,
     risk,
+    risk_checks,
     timers,
     transfers,
     user_status,
@@ -222,6 +224,25 @@ class ReferenceEngine:
         """Reject a command without decoding or executing it."""
         template = int.from_bytes(body[2:4], "little") if len(body) >= 4 else 0
         return self._reject(0, session, template, RejectReason.SKIPPED)
+
+    def admit_message(self, session: int) -> RejectReason | None:
+        """Return the reason why the session may not publish a message; None if it may."""
+        try:
+            if self._state.logic_version >= 9:
+                user_status.check_may_order(self._state, session)
+                risk_checks.check_message(self._state, session)
+        except Rejection as rejection:
+            return rejection.reason
+        return None
+
+    def bustable_parties(self) -> set[int]:
+        return release.bustable_parties(self._state)
+
+    def release_risk_entry(self, session: int) -> None:
+        release.release_risk_entry(self._state, session)
+
+    def release_owner(self, session: int) -> None:
+        release.release_owner(self._state, session)
 
     def emit(self, event: Event) -> list[Event]:
         """Emit and hash the event of a command that the sequencer handles itself."""

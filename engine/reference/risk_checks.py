@@ -23,6 +23,13 @@ def check_risk(state: EngineState, proposed: Order) -> None:
     _check(state, state.risks.get((RiskScope.ACCOUNT, proposed.account)), user, owned, proposed)
 
 
+def check_message(state: EngineState, session: int) -> None:
+    """Check a message against its session's kill switch, and the rate that it shares with the session's orders."""
+    if (risk := state.risks.get((RiskScope.SESSION, session))) is not None:
+        check(not risk.killed, RejectReason.KILLED)
+        _check_rate(state, risk, risk.counters[""])
+
+
 def exceeds_value_limit(state: EngineState, taker: Order) -> bool:
     """Return True if, from logic version 5 on, a triggered stop market order would exceed a maximum order value."""
     keys = (RiskScope.SESSION, taker.session), (RiskScope.ACCOUNT, taker.account)

@@ -19,6 +19,7 @@ mod queue;
 mod recent_trades;
 mod rules;
 pub mod snapshot;
+mod table_usage;
 mod venue;
 
 pub use book::auction::Uncross;
@@ -36,6 +37,7 @@ pub use protocol::trailer::{after_origin, trailer};
 pub use protocol::{command, downgrade, event, extensions, fees, hash, message, rows};
 pub use queue::{QueuePosition, QueuedOrder};
 pub use recent_trades::RecentTrade;
+pub use table_usage::TableUsage;
 pub use venue::credentials::BindingStatus;
 pub use venue::customers::CustomerStatus;
 pub use venue::life_cycles::ListingStatus;

@@ -28,6 +28,7 @@ mod orders;
 pub(crate) mod owner_names;
 mod ownership;
 mod phases;
+mod release;
 mod reports;
 mod risk;
 mod schedule;

@@ -8,7 +8,7 @@ from contextlib import asynccontextmanager
 
 from seriatim._common.log import Log
 from seriatim.client import LinkSession
-from seriatim.client._origin import KEY_LIFE_S, encode
+from seriatim.client._origin import encode
 from seriatim.engine import CancelOn, ConfigureSession, MassCancel
 from seriatim.gateways.http.errors import HttpError
 
@@ -132,8 +132,8 @@ class CancelOnDisconnect:
     def _setting(self, grace_s: int | None) -> bytes:
         """Encode the command that enables the venue's cancel-on-disconnect, or disables it if `grace_s` is None."""
         if grace_s is None:
-            return encode(ConfigureSession(), None, KEY_LIFE_S, DISARMED)
+            return encode(ConfigureSession(), None, None, DISARMED)
         flags = CancelOn.DISCONNECT
         if grace_s and self._logic_version >= CONFIRMED_LOGONS:
             flags |= CancelOn.UNCONFIRMED_LOGON
-        return encode(ConfigureSession(flags, grace_s * 10**9 or None), None, KEY_LIFE_S, ARMED + grace_s)
+        return encode(ConfigureSession(flags, grace_s * 10**9 or None), None, None, ARMED + grace_s)

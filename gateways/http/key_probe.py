@@ -10,7 +10,6 @@ import hashlib
 from collections.abc import Callable
 
 from seriatim._core.http_orders import no_op
-from seriatim.client._origin import KEY_LIFE_S
 from seriatim.gateways.http.errors import HttpError, rejected, venue_busy
 from seriatim.gateways.http.native_orders import OrderTracker, Prepared, Result, reject_reason
 from seriatim.schemas import RejectReason
@@ -20,8 +19,8 @@ NO_OP = no_op()
 PROBE_LIFE_S = 1e-9
 """Lifetime of a key that is only probed, so that it expires at once."""
 
-Submit = Callable[[bytes, str, float], asyncio.Future[Result]]
-"""Sends a command with a key and its lifetime."""
+Submit = Callable[[bytes, str, float | None], asyncio.Future[Result]]
+"""Sends a command with a key and its lifetime; None for the venue's."""
 
 
 def is_reused(result: Result) -> bool:
@@ -60,6 +59,6 @@ async def original_result(submit: Submit, variants: list[Prepared], key: str) ->
     """Return the result of the variant that was sent under this key, or the error `key_reused` if none was."""
     old = [OrderTracker.without_client_order_id(each, key) for each in variants if isinstance(each, bytes)]
     for variant in variants + old:
-        if not is_reused(result := await submit(command_of(variant), key, KEY_LIFE_S)):
+        if not is_reused(result := await submit(command_of(variant), key, None)):
             return result_of(variant, result)
     return rejected(RejectReason.KEY_REUSED)

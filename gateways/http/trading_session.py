@@ -23,8 +23,6 @@ from seriatim.gateways.http.native_orders import CommandResult, OrderCodec, Orde
 
 COMMAND_TIMEOUT_S = 10.0
 TIMED_OUT_MAX = 10_000
-KEY_LIFE_S = 86_400.0
-"""The documented lifetime of an Idempotency-Key: one day."""
 
 ResultCallback = Callable[[CommandResult | HttpError], None]
 
@@ -35,7 +33,12 @@ class PendingCommand:
     __slots__ = ("key", "key_life_s", "message", "on_result", "submitted_at", "trader")
 
     def __init__(
-        self, trader: "TradingSession", message: Any, key: str | None, on_result: ResultCallback, key_life_s: float
+        self,
+        trader: "TradingSession",
+        message: Any,
+        key: str | None,
+        on_result: ResultCallback,
+        key_life_s: float | None,
     ) -> None:
         self.trader, self.message, self.key, self.on_result, self.key_life_s = (
             trader,
@@ -147,7 +150,7 @@ class TradingSession:
         return True
 
     def submit(
-        self, message: Any, key: str | None = None, key_life_s: float = KEY_LIFE_S
+        self, message: Any, key: str | None = None, key_life_s: float | None = None
     ) -> asyncio.Future[CommandResult | HttpError]:
         """Send a command, and return a future for its result or HttpError."""
         future: asyncio.Future[CommandResult | HttpError] = asyncio.get_running_loop().create_future()
@@ -160,7 +163,7 @@ class TradingSession:
         return future
 
     def submit_with_callback(
-        self, message: Any, key: str | None, on_result: ResultCallback, key_life_s: float = KEY_LIFE_S
+        self, message: Any, key: str | None, on_result: ResultCallback, key_life_s: float | None = None
     ) -> None:
         """Send a command, and call `on_result` once with its result or HttpError."""
         self._enqueue(PendingCommand(self, message, key, on_result, key_life_s))

@@ -77,8 +77,27 @@ pub const OBSERVER_COPY_QUOTA: Quota = Quota { max: COPY_SUBSCRIBERS_MAX as u32,
 /// connection.
 pub const COPY_SOURCES_MAX: usize = 1 << 12;
 
-/// Quota of idempotency keys, under 200 MB in total. The last keys are reserved for the operator.
-pub const IDEMPOTENCY_KEY_QUOTA: Quota = Quota { max: 1 << 20, reserved: 1 << 14 };
+/// Default capacity for idempotency keys. A tenant's share can be as small as a third, and must still last for 50 keys
+/// a second all day.
+pub const IDEMPOTENCY_KEYS_DEFAULT: u32 = 1 << 24;
+
+/// Smallest capacity that an operator can set: it leaves one key for the operator's reserve.
+pub const IDEMPOTENCY_KEYS_MIN: u32 = 64;
+
+/// Largest capacity that an operator can set. It takes 17 GB.
+pub const IDEMPOTENCY_KEYS_MAX: u32 = 1 << 28;
+
+/// The capacity before logic version 9, under 200 MB.
+pub const FORMER_IDEMPOTENCY_KEYS_MAX: u32 = 1 << 20;
+
+/// One idempotency key in this many is reserved for the operator.
+pub const KEY_RESERVE_DIVISOR: u32 = 64;
+
+/// Size at which a page of idempotency keys is full. A page's overhead is then about two bytes per key.
+pub const KEY_PAGE_BYTES: usize = 4096;
+
+/// Maximum expired sessions whose owners one frame releases: more than expire in a second, in about a millisecond.
+pub const OWNER_RELEASES_MAX: usize = 1 << 12;
 
 /// Maximum keys evicted per frame. Evicting this many takes tens of microseconds.
 pub const KEY_EVICTIONS_MAX: usize = 64;
@@ -111,6 +130,8 @@ const _: () = assert!(COMMAND_BODY_BYTES_MAX < INGRESS_MESSAGE_BYTES_MAX);
 const _: () = assert!(2 * INGRESS_MESSAGE_BYTES_MAX < BLOCK_BODY_BYTES_MAX);
 const _: () = assert!(BLOCK_HEADER_BYTES.is_multiple_of(FRAME_ALIGNMENT));
 const _: () = assert!(BLOCK_HEADER_BYTES + BLOCK_BODY_BYTES_MAX <= 8 * 1024 * 1024 / 8);
+const _: () = assert!((IDEMPOTENCY_KEYS_DEFAULT - IDEMPOTENCY_KEYS_DEFAULT / KEY_RESERVE_DIVISOR) / 3 >= 50 * 86_400);
+const _: () = assert!(IDEMPOTENCY_KEYS_MIN >= KEY_RESERVE_DIVISOR);
 const _: () = assert!(BLOCKS_IN_FLIGHT_MAX >= 4);
 const _: () =
     assert!(SESSION_QUOTA.reserved < SESSIONS_PER_RELAXED_EPOCH / 2 && SESSIONS_PER_RELAXED_EPOCH <= SESSION_QUOTA.max);

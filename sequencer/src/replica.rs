@@ -11,6 +11,7 @@ mod publish;
 pub mod recipients;
 pub mod settings;
 pub mod snapshot;
+mod table_usage;
 
 use crate::limits::BLOCK_HEADER_BYTES;
 use crate::log::block::{BlockError, HeaderHash, SealedBlock};
@@ -20,8 +21,9 @@ use crate::replica::prefetcher::FramePrefetcher;
 use crate::replica::recipients::for_each_recipient;
 use crate::replica::settings::{SettingPart, Settings, SettingsState};
 use crate::session::drop_copies::DropCopies;
+use crate::session::expired_owners::ExpiredOwners;
 use crate::session::gateway_numbers::GatewayNumbers;
-use crate::session::idempotency::IdempotencyKeys;
+use crate::session::idempotency::{IdempotencyKeys, KeyLimits};
 use crate::session::names;
 use crate::session::outcome::Outcome;
 use crate::session::position_digest;
@@ -32,7 +34,8 @@ use engine::Engine;
 use engine::event::Event;
 use engine::hash;
 use engine::logic::{
-    EVENT_NUMBERS, GATEWAYS, MESSAGES, OWNERSHIP, PERSISTENT_SESSIONS, QUOTAS, SETTINGS, TENANTS, VENUE_CONTROLS,
+    COMPACT_KEYS, EVENT_NUMBERS, GATEWAYS, MESSAGES, OWNERSHIP, PERSISTENT_SESSIONS, QUOTAS, RELEASED_SESSIONS,
+    SETTINGS, TENANTS, VENUE_CONTROLS,
 };
 use messages::boolean::Boolean;
 use messages::durability::Durability;
@@ -123,6 +126,7 @@ pub struct Replica {
     pub(crate) engine: Engine,
     pub(crate) sessions: Sessions,
     pub(crate) keys: IdempotencyKeys,
+    expired_owners: ExpiredOwners,
     pub(crate) position: Position,
     pub(crate) log: LogPosition,
     pub(crate) logic_version: u32,
@@ -310,6 +314,9 @@ impl Replica {
         if self.keys.is_eviction_due(frame.time_ns) {
             self.keys.evict_due(frame.time_ns);
         }
+        if self.expired_owners.due_ns <= frame.time_ns {
+            self.expired_owners.release_due(&mut self.engine, frame.time_ns);
+        }
         Ok(())
     }
 
@@ -366,6 +373,9 @@ impl Replica {
         if let Applied::SessionClosed { end: SessionEnd::Expired, .. } = applied {
             self.sessions.forget(session);
             self.keys.forget(session);
+            if self.logic_version >= RELEASED_SESSIONS {
+                self.expired_owners.add(&mut self.engine, session, frame.time_ns);
+            }
         }
         Ok(applied)
     }
@@ -380,7 +390,7 @@ impl Replica {
         if skipped {
             self.engine.skip(command.session, command.body, &mut self.events);
         } else if template == publish_codec::SBE_TEMPLATE_ID && self.logic_version >= MESSAGES {
-            self.engine.emit(publish::execute(command, session.roles), &mut self.events);
+            publish::execute(&mut self.engine, command, session.roles, &mut self.events);
         } else if template == drop_copy_codec::SBE_TEMPLATE_ID && self.logic_version >= VENUE_CONTROLS {
             return self.apply_drop_copy(frame);
         } else if template == set_numbers_codec::SBE_TEMPLATE_ID && self.logic_version >= GATEWAYS {
@@ -467,8 +477,9 @@ impl Replica {
                 let (session, epoch) = (fields.session(), fields.session_epoch());
                 self.close_session(session, epoch, fields.end(), frame.time_ns)
             }
-            (open_epoch_codec::SBE_TEMPLATE_ID, 21..) => {
-                let fields = open_epoch_codec::OpenEpochDecoder::default().wrap(buffer, offset, 0, 0);
+            (open_epoch_codec::SBE_TEMPLATE_ID, length @ 21..) => {
+                let version = if length >= open_epoch_codec::SBE_BLOCK_LENGTH.into() { SBE_SCHEMA_VERSION } else { 0 };
+                let fields = open_epoch_codec::OpenEpochDecoder::default().wrap(buffer, offset, 0, version);
                 self.open_epoch(frame, &fields)
             }
             (assign_to_user_codec::SBE_TEMPLATE_ID, 25..) => {
@@ -513,7 +524,14 @@ impl Replica {
         frame: &SequencedFrame,
         fields: &open_epoch_codec::OpenEpochDecoder,
     ) -> Result<Applied, BlockError> {
-        self.switch_logic_version(fields.logic_version())?;
+        self.switch_logic_version(fields.logic_version(), frame.time_ns)?;
+        if self.logic_version >= COMPACT_KEYS {
+            let limits = KeyLimits {
+                keys_max: fields.keys_max().unwrap_or(KeyLimits::DEFAULT.keys_max),
+                default_life_ns: fields.default_key_life().unwrap_or(KeyLimits::DEFAULT.default_life_ns),
+            };
+            self.keys.set_limits(Some(limits).filter(|limits| limits.is_valid()).ok_or(BlockError::Frame)?);
+        }
         self.open_generation_on_epoch_jump(frame.epoch)?;
         self.settings.incomplete.clear();
         let keeps_logons = self.keeps_logons(frame.epoch, fields.durability());
@@ -534,12 +552,15 @@ impl Replica {
 
     /// Switches to a new epoch's logic version. On the upgrade to `OWNERSHIP` the engine is given the owner of every
     /// session.
-    fn switch_logic_version(&mut self, version: u32) -> Result<(), BlockError> {
+    fn switch_logic_version(&mut self, version: u32, now_ns: i64) -> Result<(), BlockError> {
         if version < self.logic_version || !self.engine.set_logic_version(version) {
             return Err(BlockError::Logic);
         }
         if self.logic_version < OWNERSHIP {
             self.sessions.iter().for_each(|(id, session)| self.engine.session_opened(id, session.owner));
+        }
+        if self.logic_version < RELEASED_SESSIONS && version >= RELEASED_SESSIONS {
+            self.expired_owners.add_earlier(&mut self.engine, &self.sessions, now_ns);
         }
         self.logic_version = version;
         self.engine.cancel_uncovered_orders(&mut self.events);

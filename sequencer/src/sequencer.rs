@@ -30,6 +30,7 @@ use messages::refusal_reason::RefusalReason;
 use messages::session_end::SessionEnd;
 
 pub use crate::sequencer::config::SequencerConfig;
+pub use crate::session::idempotency::KeyLimits;
 
 /// Progress of the log through the node's stages, as sequence numbers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -20,6 +20,7 @@ key is `KEY`.
   with a snapshot.
 - `funds`: version 8, see `funds.py`; with a snapshot of balances and transfers.
 - `customers`: version 8, then 9, see `customers.py`; with a snapshot of customers, credentials and account names.
+- `keys`: version 8, then 9, see `keys.py`; with a snapshot of both kinds of idempotency keys, and of expired sessions.
 """
 
 import io
@@ -71,7 +72,7 @@ from seriatim.venue.supervisor.node import SupervisedNode
 from tests.cluster.cluster_help import new_cluster
 from tests.cluster.cluster_help import trade as trade_at_cluster
 from tests.command_line import output_of
-from tests.golden import addressed, customers, day, funds, halts, numbered, owned
+from tests.golden import addressed, customers, day, funds, halts, keys, numbered, owned
 from tests.waiting import TIMEOUT_S
 
 HERE = Path(__file__).parent
@@ -464,6 +465,28 @@ def write_customers(venue: SupervisedNode) -> int:
     return snapshot_seq
 
 
+def write_keys(venue: SupervisedNode) -> int:
+    """Return the seq of the snapshot to keep."""
+    venue.stop()
+    venue.command += ["--session-expiry", "1"]
+    venue.start()
+    with Client(config(venue), name="operator") as operator:
+        keys.define_instrument(operator)
+        keys.use_keys(operator, 1, 10)
+        keys.let_sessions_expire(config(venue))
+    venue.stop()
+    venue.command += ["--idempotency-keys", "1000", "--idempotency-key-life", "3600"]
+    restart_with_newest_logic(venue)
+    with Client(config(venue), name="operator") as operator:
+        keys.use_keys(operator, 11, 200)
+        keys.let_sessions_expire(config(venue))
+        snapshot_seq = operator.publish("news", b"open")
+        keys.limit_messages(operator)
+        keys.let_sessions_expire(config(venue))
+    venue.stop()
+    return snapshot_seq
+
+
 WRITERS = {
     "fsync": (write_fsync, "fsync", 1),
     "relaxed": (write_relaxed, "relaxed", 2),
@@ -480,6 +503,7 @@ WRITERS = {
     "messages": (write_messages, "fsync", 7),
     "funds": (write_funds, "fsync", 8),
     "customers": (write_customers, "fsync", 8),
+    "keys": (write_keys, "fsync", 8),
 }
 """By name: the function that writes the journal, its durability, and its initial logic version."""
 

@@ -41,6 +41,7 @@ from seriatim.schemas import DropCopy as DropCopyBody
 
 DROP_COPY = template_of(DropCopy(1))
 ORIGIN = Origin.TEMPLATE_ID
+SECOND_NS = 10**9
 
 
 class ReferenceReplica:
@@ -57,6 +58,9 @@ class ReferenceReplica:
         """The user of each session that was ever opened."""
         self._keys: dict[tuple[int, bytes], tuple[int, bytes]] = {}
         """By session and key: the key's expiry time and its command."""
+        self._key_life_ns = self._second = 0
+        self._expired: set[int] = set()
+        """The expired sessions that the engine has not released whole."""
         self.last_events: Counter[int] = Counter()
         """Number of each session's last event."""
 
@@ -67,7 +71,14 @@ class ReferenceReplica:
 
     def apply(self, frame: Frame) -> list[Event]:
         """Execute the next frame and return its events."""
+        if self._logic_version >= 9 and frame.time_ns // SECOND_NS != self._second:
+            for session in sorted(self._expired - self.engine.bustable_parties()):
+                self._expired.remove(session)
+                self.engine.release_owner(session)
+        self._second = frame.time_ns // SECOND_NS
         events = self._apply(frame)
+        for session in self._expired if self._logic_version >= 9 else ():
+            self.engine.release_risk_entry(session)
         if self._logic_version >= 6:
             self.last_events.update(recipients(events, sender_of(bytes(frame.body))))
         return events
@@ -96,19 +107,27 @@ class ReferenceReplica:
         if template == SetNumbers.TEMPLATE_ID and self._logic_version >= 6:
             return self.engine.emit(Administered(template, session, session))
         if template == Publish.TEMPLATE_ID and self._logic_version >= 8:
-            rejected = Rejected(0, session, template, RejectReason.MALFORMED)
-            return self.engine.emit(Administered(template, session, session) if is_valid_message(body) else rejected)
+            return self.engine.emit(self._message_response(session, body))
         return self.engine.execute_bytes(session, body)
+
+    def _message_response(self, session: int, body: bytes) -> Event:
+        if not is_valid_message(body):
+            return Rejected(0, session, Publish.TEMPLATE_ID, RejectReason.MALFORMED)
+        if (reason := self.engine.admit_message(session)) is None:
+            return Administered(Publish.TEMPLATE_ID, session, session)
+        if (origin := split_origin(body)[1]) is not None:
+            self._keys.pop((session, bytes(origin.key)), None)
+        return Rejected(0, session, Publish.TEMPLATE_ID, reason)
 
     def _repeat_events(self, now_ns: int, session: int, body: bytes) -> list[Event] | None:
         """Return the events of a command whose key the session has used before; None if the key is new or expired."""
         command, origin = split_origin(body)
-        if origin is None:
+        if origin is None or not any(origin.key):
             return None
         key = session, bytes(origin.key)
         expiry_ns, original_command = self._keys.get(key, (0, b""))
         if expiry_ns <= now_ns:
-            self._keys[key] = now_ns + origin.key_life, command
+            self._keys[key] = now_ns + (origin.key_life or self._key_life_ns), command
             return None
         if command == original_command:
             return []
@@ -148,7 +167,7 @@ class ReferenceReplica:
         opened = OpenEpoch.wrap(body)
         # Before logic version 5 the engine did not keep the sessions' users, so they are passed to it again.
         replays_users = self._logic_version < 5
-        self._logic_version = opened.logic_version
+        self._logic_version, self._key_life_ns = opened.logic_version, opened.default_key_life or 86_400 * SECOND_NS
         cancels = self.engine.follow_logic(opened.logic_version)
         if opened.logic_version >= 7 and opened.epoch > self._epoch + 1:
             assert self.engine.skip_ids(opened.epoch << 21)
@@ -173,6 +192,9 @@ class ReferenceReplica:
 
     def _closed(self, session: int, end: SessionEnd) -> list[Event]:
         self._logons.pop(session, None)
+        if end == SessionEnd.EXPIRED:
+            self._expired.add(session)
+            self.last_events.pop(session, None)
         return self.engine.session_closed(session, end)
 
 

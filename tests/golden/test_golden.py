@@ -65,9 +65,10 @@ SCHEMA_VERSIONS = {
     "messages": 7,
     "funds": 7,
     "customers": 8,
+    "keys": 8,
 }
 """Schema version with which each journal was written, if not 0."""
-FORMAT_4 = "wal", "schema7", "settings", "messages", "funds", "customers"
+FORMAT_4 = "wal", "schema7", "settings", "messages", "funds", "customers", "keys"
 BYTES_MAX = 1 << 20
 
 
@@ -235,6 +236,19 @@ def test_the_customers_journal_covers_uncovered_orders_minimums_and_each_section
     (stored,) = HERE.glob("customers-*.snapshot.xz")
     sections = sections_of(sections_of(lzma.decompress(stored.read_bytes()))["ENGN"])
     assert sections.keys() >= {"CUST", "CRED", "ACCT", "BUST"}
+
+
+def test_the_keys_journal_covers_both_tables_of_keys_limited_messages_and_released_sessions(tmp_path: Path):
+    reference = ReferenceReplica(set())
+    events = [event for frame in frames(unpacked("keys", tmp_path)) for event in reference.apply(frame)]
+    assert {event.reason.name for event in events if isinstance(event, Rejected)} >= {
+        "KEY_REUSED",
+        "KILLED",
+        "RATE_EXCEEDED",
+    }
+    (stored,) = HERE.glob("keys-*.snapshot.xz")
+    sections = sections_of(lzma.decompress(stored.read_bytes()))
+    assert all(sections[name] for name in ("KEYS", "KEYP", "EXPI"))
 
 
 def test_the_funds_journal_covers_deficits_retries_and_an_order_whose_session_changed_owner(tmp_path: Path):

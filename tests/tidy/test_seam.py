@@ -60,6 +60,16 @@ def test_generations_have_the_same_constants_in_python_and_rust():
         assert getattr(limits, name) == rust[name], name
 
 
+def test_idempotency_keys_have_the_same_limits_in_python_and_rust():
+    constants = re.findall(
+        r"^pub const (\w+): \w+ = (\d+)(?: << (\d+))?;", text("sequencer/src/limits.rs"), re.MULTILINE
+    )
+    rust = {name: int(value) << int(shift or 0) for name, value, shift in constants}
+    for name in ("IDEMPOTENCY_KEYS_DEFAULT", "IDEMPOTENCY_KEYS_MIN", "IDEMPOTENCY_KEYS_MAX"):
+        assert getattr(limits, name) == rust[name], name
+    assert f"KEY_LIFE_NS: i64 = {limits.KEY_LIFE_S * 10**9:_};" in text("engine/src/logic.rs")
+
+
 def test_the_http_gateway_has_the_same_limits_in_python_and_rust():
     constants = re.findall(r"^pub const (\w+): \w+ = ([\d_]+);", text("gateways/http/src/limits.rs"), re.MULTILINE)
     rust = {name: int(value) for name, value in constants}

@@ -11,7 +11,8 @@ from seriatim.tools.admin.param_types import ID
 from seriatim.tools.options.shared import stacked
 
 # Help text templates.
-KILL = """Cancel all orders of {subject} and reject new ones until it is released.
+KILL = """Cancel all orders of {subject} and reject new ones until it is released. A killed session cannot publish
+either.
 
 This does not stop the user: {workaround}. To stop the user, run `seriatim admin user kill`.
 

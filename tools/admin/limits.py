@@ -45,7 +45,9 @@ def command() -> None:
     type=COUNT,
     help="Maximum number of resting orders plus untriggered stop orders.",
 )
-@option("--rate", type=Rate(), metavar="N/TIME", help="Maximum rate of new orders and replaces, such as 100/1s.")
+@option(
+    "--rate", type=Rate(), metavar="N/TIME", help="Maximum rate of new orders, replaces and messages, such as 100/1s."
+)
 @option(
     "--cancel-on",
     type=CancelOnList(),

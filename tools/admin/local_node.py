@@ -81,7 +81,7 @@ class LocalNode:
             if kind == "user" and not all(re.fullmatch(b"[ -~]+", bytes.fromhex(each)) for each in secrets):
                 raise ConfigError(f"the key of {title(name)} is not text; list it in the node's users file, and reload")
             if kind == "option":
-                raise ConfigError("a single node takes listed-users-only and session-expiry at its start; restart it")
+                raise ConfigError(f"a single node takes {name.partition('/')[2]} at its start; restart it")
             if not any(TARGETS[kind] in each.files for each in self._processes):
                 raise ConfigError(f"no running process has a file that could list a {kind}; restart it with one")
 

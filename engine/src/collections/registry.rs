@@ -58,7 +58,24 @@ impl<K: Key> Registry<K> {
 
     /// Removes the key `old`, and gives its index to a new key.
     pub fn replace(&mut self, old: K, new: K) {
-        let (mask, mut gap) = (self.cells.len() - 1, self.cell_of(old));
+        let index = self.vacate(old);
+        let position = self.cell_of(new);
+        self.cells[position] = Cell { key: new, index };
+    }
+
+    /// Removes a key, and gives its index to `last`, the key with the highest index, as [`Vec::swap_remove`] does.
+    pub fn swap_remove(&mut self, key: K, last: K) {
+        let index = self.vacate(key);
+        self.used -= 1;
+        if key != last {
+            let position = self.cell_of(last);
+            self.cells[position].index = index;
+        }
+    }
+
+    /// Frees the cell of a key, and returns its index.
+    fn vacate(&mut self, key: K) -> u32 {
+        let (mask, mut gap) = (self.cells.len() - 1, self.cell_of(key));
         let (index, mut position) = (self.cells[gap].index, (gap + 1) & mask);
         // Move back each key whose search would end at the gap.
         while self.cells[position].index != FREE {
@@ -69,8 +86,7 @@ impl<K: Key> Registry<K> {
             position = (position + 1) & mask;
         }
         self.cells[gap].index = FREE;
-        let position = self.cell_of(new);
-        self.cells[position] = Cell { key: new, index };
+        index
     }
 
     /// Prefetches for a later call of [`Registry::find`].
@@ -130,6 +146,11 @@ mod tests {
                     let index = map.len() as u32;
                     prop_assert_eq!(registry.add(key), index);
                     map.insert(key, index);
+                } else if high == 0 {
+                    let (&last, _) = map.iter().max_by_key(|(_, index)| **index).unwrap();
+                    registry.swap_remove(key, last);
+                    map.insert(last, map[&key]);
+                    map.remove(&key);
                 }
             }
             prop_assert!(map.iter().all(|(&key, &index)| registry.find(key) == Some(index)));

@@ -40,8 +40,8 @@ impl Engine {
         })
     }
 
-    /// Returns the sessions not owned by the operator, unordered. Ended sessions are included, because their trades can
-    /// still be busted.
+    /// Returns the sessions not owned by the operator, unordered. Expired ones are included until
+    /// [`Engine::release_owner`].
     pub fn owned_sessions(&self) -> impl Iterator<Item = u32> {
         self.users.sessions().iter().map(|&(session, _)| session)
     }
@@ -89,11 +89,15 @@ impl Engine {
     /// Returns true if a session may create its own risk entry. Its user's entry count must be below the number of free
     /// entries.
     pub(super) fn may_create_entry(&self, session: u32) -> bool {
-        let entries_max = owner_limit(2 * RISK_ENTRIES_OWN_MAX, self.logic_version) / 2;
-        let (user, free) = (self.users.of(session), entries_max.saturating_sub(self.risk.entries.count()));
+        let (user, free) = (self.users.of(session), self.own_entries_max().saturating_sub(self.risk.entries.count()));
         free > 0
             && (user == OPERATOR_NUMBER
                 || (self.users.quota_used(user, |user| self.users.risk_entry_count(user)) as usize) < free)
+    }
+
+    /// Returns the number of risk entries at which sessions create no more.
+    pub(crate) fn own_entries_max(&self) -> usize {
+        owner_limit(2 * RISK_ENTRIES_OWN_MAX, self.logic_version) / 2
     }
 
     /// Returns true if a live order quota could be reached. That is impossible below a third of the capacity, even for

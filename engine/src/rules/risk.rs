@@ -6,12 +6,13 @@ use super::controls::OrderEntry;
 use crate::book::ladder::book_of;
 use crate::book::taker::Taker;
 use crate::engine::Engine;
-use crate::logic::MARKET_VALUE;
+use crate::logic::{MARKET_VALUE, MESSAGE_LIMITS};
 use crate::protocol::command::{OrdType, Side};
 use crate::protocol::event::RejectReason;
 use crate::protocol::optional::Optional;
 use crate::rules::check;
 use crate::venue::life_cycles::Revision;
+use crate::venue::risk::Scope;
 
 impl Engine {
     /// Checks the order against the limits of its session, then those of its account.
@@ -40,11 +41,20 @@ impl Engine {
         self.logic_version >= MARKET_VALUE && value_max.is_some_and(exceeds)
     }
 
-    /// Checks the limits of one entry. A message that reaches the rate check counts towards the rate even if it is
-    /// rejected.
-    fn check_limits(&mut self, index: u32, order: &OrderEntry) -> CommandResult {
+    /// Checks that a session may publish a message, and counts it towards the rate that it shares with its orders.
+    pub fn admit_message(&mut self, session: u32) -> Result<(), RejectReason> {
+        if self.logic_version < MESSAGE_LIMITS {
+            return Ok(());
+        }
+        self.check_user_status(self.users.of(session))?;
+        self.risk.entries.find(Scope::Session, session).map_or(Ok(()), |index| self.check_kill_switch_and_rate(index))
+    }
+
+    /// A command that reaches the rate check counts towards the rate even if it is rejected.
+    #[inline]
+    fn check_kill_switch_and_rate(&mut self, index: u32) -> CommandResult {
         let entry = &mut self.risk.entries[index];
-        let (limits, open_orders) = (entry.limits, entry.open_orders);
+        let limits = entry.limits;
         if entry.killed {
             return Err(RejectReason::Killed);
         }
@@ -52,6 +62,13 @@ impl Engine {
         {
             return Err(RejectReason::RateExceeded);
         }
+        Ok(())
+    }
+
+    /// Checks the limits of one entry.
+    fn check_limits(&mut self, index: u32, order: &OrderEntry) -> CommandResult {
+        self.check_kill_switch_and_rate(index)?;
+        let (limits, open_orders) = (self.risk.entries[index].limits, self.risk.entries[index].open_orders);
         let quantity_max = self.life_cycles.limit(order.book, limits.order_quantity_max, |revision| revision.lot);
         if quantity_max.get().is_some_and(|max| self.size_of(order) > max) {
             return Err(RejectReason::QuantityAboveMaximum);
@@ -105,7 +122,7 @@ mod tests {
         CancelOrder, Command, Decimal, Instrument, NewOrder, ReduceOrder, ReplaceOrder, RiskScope, SetKillSwitch,
         SetPhase, Side, TimeInForce, TradingPhase,
     };
-    use crate::venue::risk::{Holding, Scope};
+    use crate::venue::risk::Holding;
     use proptest::prelude::*;
     use std::collections::BTreeMap;
 
@@ -186,7 +203,7 @@ mod tests {
                     engine.session_opened(*session, [b'a' + *session as u8 / 2; 16]);
                 }
                 engine.apply(*session, command, &mut events);
-                for (index, entry) in (0..).zip(engine.risk.entries.iter()) {
+                for (index, entry) in engine.risk.entries.iter() {
                     prop_assert_eq!(tracked_counters(&engine, index), recomputed_counters(&engine, entry));
                 }
             }

@@ -53,8 +53,7 @@ impl Engine {
         true
     }
 
-    /// Changes a user's status. The ack carries the number of sessions that the user has opened, which reveals a
-    /// mistyped name.
+    /// Changes a user's status. The ack carries the number of the user's sessions, which is 0 for a mistyped name.
     pub(crate) fn set_user_status(
         &mut self,
         session: u32,

@@ -24,7 +24,7 @@ struct SavedPosition {
 impl Engine {
     pub(super) fn save_risk(&self, out: &mut Writer) {
         let names: BTreeMap<u32, &UserName> = self.users.by_name().map(|(name, user)| (user, name)).collect();
-        let mut entries: Vec<_> = (0u32..).zip(self.risk.entries.iter()).collect();
+        let mut entries: Vec<_> = self.risk.entries.iter().collect();
         entries.sort_unstable_by_key(|(_, entry)| (entry.scope, entry.id, names[&entry.user]));
         let positions = self.positions();
         let positions_of = |index: u32| {

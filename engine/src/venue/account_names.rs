@@ -18,6 +18,10 @@ impl AccountNames {
         self.names.is_empty()
     }
 
+    pub fn count(&self) -> usize {
+        self.names.len()
+    }
+
     /// Returns the entries by account number and owner.
     pub fn in_order(&self) -> impl Iterator<Item = (&(u32, UserName), &AccountName)> {
         self.names.iter()

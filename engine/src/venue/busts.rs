@@ -115,6 +115,11 @@ impl Busts {
         &self.ring[index_of(number)]
     }
 
+    /// Returns the trades in the ring, unordered.
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &Trade> {
+        self.ring.iter()
+    }
+
     /// Returns the busted trades that are still in the ring.
     pub(crate) fn busted(&self) -> impl Iterator<Item = &Trade> {
         self.ring.iter().filter(|trade| trade.busted)

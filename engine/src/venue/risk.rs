@@ -14,8 +14,8 @@ use crate::protocol::event::Fill;
 use crate::venue::busts::Trade;
 use crate::venue::users::{OPERATOR_NUMBER, Users};
 
-/// Limits and counters of every session and account that has ever had limits. Without entries, each `on_*` hook
-/// costs only one branch.
+/// Limits and counters of the sessions and accounts that have had limits. Without entries, each `on_*` hook costs
+/// only one branch.
 #[derive(Debug, Default)]
 pub(crate) struct Risk {
     pub(crate) entries: Entries,

@@ -127,6 +127,16 @@ impl Users {
         is_new
     }
 
+    /// Forgets the owner of a session.
+    pub fn remove(&mut self, session: u32) {
+        let (Some(index), Some(&(last, _))) = (self.sessions.find(session.into()), self.owners.last()) else { return };
+        self.sessions.swap_remove(session.into(), last.into());
+        let (_, owner) = self.owners.swap_remove(index as usize);
+        for user in [owner].into_iter().chain(self.parent(owner)) {
+            self.by_user.remove(&(user, session));
+        }
+    }
+
     /// Moves a session from a user to one of its tenants. `has_limits` is true if the session has a risk entry.
     pub fn transfer(&mut self, session: u32, tenant: u32, has_limits: bool) {
         match self.sessions.find(session.into()) {
@@ -182,6 +192,14 @@ impl Users {
     pub fn count_risk_entry(&mut self, session: u32) {
         let owner = self.of(session);
         [owner].into_iter().chain(self.parent(owner)).for_each(|user| self.increment_risk_entries(user));
+    }
+
+    /// Undoes [`Users::count_risk_entry`].
+    pub fn uncount_risk_entry(&mut self, session: u32) {
+        let owner = self.of(session);
+        for user in [owner].into_iter().chain(self.parent(owner)).filter(|&user| user != OPERATOR_NUMBER) {
+            self.risk_entry_counts[user as usize] -= 1;
+        }
     }
 
     fn increment_risk_entries(&mut self, user: u32) {

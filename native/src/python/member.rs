@@ -226,8 +226,11 @@ impl MemberHandle {
         let rules = CredentialRules::from_bytes(&revoked, &pinned, &allowed);
         let session_expiry_ns = config.session_expiry_ns;
         self.call(py, |member| {
+            let key_limits = config.key_limits()?;
             config.user_list().map(|list| {
-                member.control.replace_users(NewUsers { list, session_expiry_ns, rules, digest, revision }, timeout)
+                member
+                    .control
+                    .replace_users(NewUsers { list, session_expiry_ns, key_limits, rules, digest, revision }, timeout)
             })
         })
     }

@@ -16,7 +16,7 @@ use messages::roles::Roles;
 use pyo3::prelude::*;
 use sequencer::limits::ASSIGNED_RANGES_MAX;
 use sequencer::replica::Replica;
-use sequencer::sequencer::SequencerConfig;
+use sequencer::sequencer::{KeyLimits, SequencerConfig};
 use sequencer::session::users::{self, Assignment, UserName};
 use sequencer_io::error::{Code, Error};
 use sequencer_io::node::connections::Connections;
@@ -51,6 +51,10 @@ pub struct NodeConfig {
     tick_interval_ns: i64,
     /// Time after which an unused session expires; 0 for never.
     pub session_expiry_ns: i64,
+    /// Capacity for idempotency keys.
+    idempotency_keys: u32,
+    /// Lifetime of a key that states none.
+    idempotency_key_life_ns: i64,
     park_max_ns: u64,
     /// The egress backlog limit per client.
     backlog_bytes: usize,
@@ -97,7 +101,7 @@ impl NodeConfig {
             (Durability::from(self.durability), check_logic(self.logic_version, replica.logic_version())?);
         replica.reserve_orders(self.room_orders).map_err(|_| allocation_error(self.room_orders))?;
         let assigned = check_assigned(&self.assigned, logic_version)?;
-        let users = self.known_users();
+        let (users, key_limits) = (self.known_users(), self.key_limits()?);
         let (parker, park_max) = (Parker::new(self.asleep as _), Duration::from_nanos(self.park_max_ns));
         // SAFETY: Python keeps the client open while the node lives.
         let parker = parker.with_sockets(unsafe { SocketParker::open(self.client as _) });
@@ -105,7 +109,7 @@ impl NodeConfig {
         // SAFETY: Python keeps the client open while the node lives.
         let images = unsafe { Images::new(self.client as _) };
         Ok(NodeParts {
-            sequencer: SequencerConfig { durability, tick_interval_ns, session_expiry_ns, logic_version },
+            sequencer: SequencerConfig { durability, tick_interval_ns, session_expiry_ns, key_limits, logic_version },
             assigned,
             users: self.listed.clone(),
             connections: Connections::new(
@@ -123,6 +127,13 @@ impl NodeConfig {
             unparker: parker.unparker(),
             idle: AgentIdle::new(IdleStrategy::new(self.hot, park_max, parker), images, park_max),
         })
+    }
+
+    /// Checks and returns the settings of idempotency keys. An epoch with invalid ones could not be executed.
+    pub fn key_limits(&self) -> Result<KeyLimits, Error> {
+        let limits = KeyLimits { keys_max: self.idempotency_keys, default_life_ns: self.idempotency_key_life_ns };
+        let invalid = || Error::new(Code::InvalidArgument, format!("{limits:?} is out of range"));
+        limits.is_valid().then_some(limits).ok_or_else(invalid)
     }
 
     /// Creates the ring for the blocks after `last_index`, if the system allows it. Otherwise followers read the files.

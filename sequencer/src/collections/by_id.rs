@@ -62,20 +62,20 @@ impl<T> ById<T> {
             *items = Vec::new();
         }
         self.count -= 1;
-        self.record_removed(id);
+        self.record_removed(id, id);
     }
 
-    /// Records an id that was removed before this table was built. It must be above all earlier ids.
-    pub fn push_removed(&mut self, id: u32) {
-        self.last_id = id;
-        self.record_removed(id);
+    /// Records the ids `first..=last`, which were removed before this table was built.
+    pub fn push_removed(&mut self, first: u32, last: u32) {
+        self.last_id = self.last_id.max(last);
+        self.record_removed(first, last);
     }
 
-    fn record_removed(&mut self, id: u32) {
-        let last = self.removed.remove(&(id + 1)).unwrap_or(id);
-        match self.removed.range_mut(..id).next_back() {
-            Some((_, previous_last)) if *previous_last + 1 == id => *previous_last = last,
-            _ => _ = self.removed.insert(id, last),
+    fn record_removed(&mut self, first: u32, last: u32) {
+        let last = self.removed.remove(&(last + 1)).unwrap_or(last);
+        match self.removed.range_mut(..first).next_back() {
+            Some((_, previous_last)) if *previous_last + 1 == first => *previous_last = last,
+            _ => _ = self.removed.insert(first, last),
         }
     }
 
@@ -151,7 +151,7 @@ mod tests {
                         model.insert(id, Some(value));
                     }
                     1 => {
-                        table.push_removed(table.last_id() + 1);
+                        table.push_removed(table.last_id() + 1, table.last_id() + 1);
                         model.insert(table.last_id(), None);
                     }
                     _ => {

@@ -1,7 +1,7 @@
 //! The optional `Origin` message after a command's root block: data that the log keeps for the sending gateway.
 
 use crate::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader};
-use engine::logic::{KEYS_ACROSS_SCHEMAS, SCHEMA_VERSION_OF_KEYS};
+use engine::logic::{COMPACT_KEYS, KEYS_ACROSS_SCHEMAS, SCHEMA_VERSION_OF_KEYS};
 use messages::{ReadBuf, origin_codec};
 
 /// Idempotency key: either random or the hash of a caller-supplied key.
@@ -21,8 +21,8 @@ pub struct Origin {
 pub struct IdempotencyKey {
     /// The key.
     pub key: CommandKey,
-    /// Time for which the key is retained.
-    pub life_ns: i64,
+    /// Time for which the key is retained; `None` for the venue's default.
+    pub life_ns: Option<i64>,
     /// Checksum of the body without its origin, to detect a different command under the same key.
     pub crc: u32,
 }
@@ -50,7 +50,8 @@ impl Origin {
         let fields = origin_codec::OriginDecoder::default().wrap(ReadBuf::new(origin), MESSAGE_HEADER_BYTES, 0, 0);
         let (next_in, key, life_ns) = (fields.next_in(), fields.key(), fields.key_life());
         let has_key = key != CommandKey::default();
-        if next_in == Some(0) || has_key && life_ns <= 0 {
+        let life_ns = (life_ns != 0 || logic_version < COMPACT_KEYS).then_some(life_ns);
+        if next_in == Some(0) || has_key && life_ns.is_some_and(|life_ns| life_ns <= 0) {
             return Err(Malformed);
         }
         let crc = || crc32c::crc32c_append(checksum(command, logic_version), rest);

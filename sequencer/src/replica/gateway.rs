@@ -3,7 +3,7 @@
 use crate::log::block::BlockError;
 use crate::log::frame::{CommandFrame, SequencedFrame};
 use crate::log::origin::{IdempotencyKey, Origin};
-use crate::replica::{Applied, Replica};
+use crate::replica::{Applied, Replica, publish};
 use crate::session::idempotency::KeyedOutcome;
 use crate::session::outcome::Outcome;
 use engine::event::{Administered, Event, RejectReason, Rejected};
@@ -41,8 +41,7 @@ impl Replica {
     ) -> Result<Applied, BlockError> {
         let (session, now_ns, crc) = (frame.command.session, frame.time_ns, idempotency_key.crc);
         let key = (session, idempotency_key.key);
-        if let Some(original) = self.keys.find(&key, now_ns) {
-            let outcome = original.outcome;
+        if let Some(outcome) = self.keys.find(&key, now_ns) {
             return if outcome.crc == crc || Some(outcome.crc) == checksum_under_logic_6(frame.command.body) {
                 self.repeat(frame, outcome)
             } else {
@@ -54,9 +53,11 @@ impl Replica {
             return self.reject(frame, RejectReason::TooManyKeys);
         }
         let applied = self.apply_command(frame, skipped)?;
-        let outcome = Outcome::of(frame.seq, now_ns, crc, &self.events);
-        self.keys
-            .insert(key, KeyedOutcome { holder, ends_ns: now_ns.saturating_add(idempotency_key.life_ns), outcome });
+        if !publish::is_limited(&self.events) {
+            let ends_ns = now_ns.saturating_add(idempotency_key.life_ns.unwrap_or(self.keys.limits().default_life_ns));
+            let outcome = Outcome::of(frame.seq, now_ns, crc, &self.events);
+            self.keys.insert(key, KeyedOutcome { holder, ends_ns, outcome });
+        }
         Ok(applied)
     }
 

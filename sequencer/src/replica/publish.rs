@@ -1,19 +1,39 @@
-//! Executes the `Publish` command. A message changes no state: subscribers receive those that are acknowledged.
+//! Executes the `Publish` command. A message only counts towards its session's rate: subscribers receive those that are
+//! acknowledged.
 
 use crate::log::frame::CommandFrame;
 use crate::log::publish::Publish;
+use engine::Engine;
 use engine::event::{Administered, Event, RejectReason, Rejected};
 use messages::publish_codec;
 use messages::roles::Roles;
 
-/// Returns the response to a `Publish` from a session with these roles.
+/// Emits the response to a `Publish` from a session with these roles.
 #[inline]
-pub(crate) fn execute(command: &CommandFrame, roles: Roles) -> Event {
+pub(crate) fn execute(engine: &mut Engine, command: &CommandFrame, roles: Roles, events: &mut Vec<Event>) {
     let (session, template) = (command.session, publish_codec::SBE_TEMPLATE_ID);
-    let reason = match Publish::read(command.body) {
-        _ if !roles.get_publish() => RejectReason::NotAllowed,
-        None => RejectReason::Malformed,
-        Some(_) => return Event::Administered(Administered { template, id: session, session }),
+    let result = match Publish::read(command.body) {
+        _ if !roles.get_publish() => Err(RejectReason::NotAllowed),
+        None => Err(RejectReason::Malformed),
+        Some(_) => engine.admit_message(session),
     };
-    Event::Rejected(Rejected { cl_ord_id: 0, session, template, reason })
+    let event = match result {
+        Ok(()) => Event::Administered(Administered { template, id: session, session }),
+        Err(reason) => Event::Rejected(Rejected { cl_ord_id: 0, session, template, reason }),
+    };
+    engine.emit(event, events);
+}
+
+/// Returns true for the response to a message that an operator's limit has rejected. Such a message leaves its key
+/// free, so that repeating a batch publishes what the log lacks.
+pub(crate) fn is_limited(events: &[Event]) -> bool {
+    use RejectReason::{CustomerFrozen, Killed, RateExceeded, UserDisabled};
+    matches!(
+        events,
+        [Event::Rejected(Rejected {
+            template: publish_codec::SBE_TEMPLATE_ID,
+            reason: RateExceeded | Killed | UserDisabled | CustomerFrozen,
+            ..
+        })]
+    )
 }

@@ -2,24 +2,21 @@
 //! rest of the log gives the same hashes as applying the whole log. `docs/internals/snapshot-format.md` has the byte
 //! format.
 
-use crate::limits;
 use crate::replica::generation::FIRST_GENERATION;
 use crate::replica::settings::SettingsState;
 use crate::replica::{EpochSettings, LogPosition, Position, Replica};
+use crate::session::expired_owners::ExpiredOwners;
 use crate::session::gateway_numbers::GatewayNumbers;
-use crate::session::idempotency::{IdempotencyKeys, KeyedOutcome};
+use crate::session::idempotency::{IdempotencyKeys, KeyLimits};
 use crate::session::names::{self, SessionName};
 use crate::session::outcome::Outcome;
 use crate::session::position_digest::PositionDigest;
 use crate::session::table::{Session, Sessions};
-use crate::session::tenants::{QuotaHolder, Tenant};
-use crate::session::users::OPERATOR;
+use crate::session::tenants::Tenant;
 use engine::Engine;
-use engine::event::RejectReason;
-use engine::logic::{EVENT_NUMBERS, GATEWAYS, GENERATIONS, OWNERSHIP, TENANTS};
+use engine::logic::{COMPACT_KEYS, EVENT_NUMBERS, GATEWAYS, GENERATIONS, OWNERSHIP, RELEASED_SESSIONS, TENANTS};
 use engine::snapshot::{Reader, Sections, SnapshotError, Writer, format_version};
 use messages::durability::Durability;
-use messages::outcome_kind::OutcomeKind;
 use messages::roles::Roles;
 
 /// First bytes of a replica snapshot.
@@ -30,9 +27,11 @@ pub type ClusterId = [u8; 16];
 
 const POSITION: [u8; 4] = *b"PLAC";
 const SESSIONS: [u8; 4] = *b"SESS";
+const EXPIRED: [u8; 4] = *b"EXPI";
 const COPIES: [u8; 4] = *b"COPY";
 const GENERATION: [u8; 4] = *b"GENR";
 const KEYS: [u8; 4] = *b"KEYS";
+const KEY_PAGES: [u8; 4] = *b"KEYP";
 const SETTINGS: [u8; 4] = *b"SETT";
 const ENGINE: [u8; 4] = *b"ENGN";
 const LEDGER: [u8; 4] = *b"LEDG";
@@ -69,6 +68,9 @@ impl Replica {
             }
         });
         writer.section(SESSIONS, |out| save_sessions(&self.sessions, self.logic_version, out));
+        if self.logic_version >= RELEASED_SESSIONS && self.sessions.expired_ids().next().is_some() {
+            writer.section(EXPIRED, |out| self.expired_owners.save(&self.sessions, out));
+        }
         if self.generation != 0 {
             writer.section(GENERATION, |out| save_restore_marks(&self.sessions, out));
         }
@@ -79,7 +81,10 @@ impl Replica {
             }
         });
         if self.logic_version >= GATEWAYS {
-            writer.section(KEYS, |out| save_keys(&self.keys, self.logic_version, out));
+            writer.section(KEYS, |out| self.keys.save_tree(self.logic_version, out));
+        }
+        if self.keys.has_pages_or_settings() {
+            writer.section(KEY_PAGES, |out| self.keys.save_pages(out));
         }
         if self.logic_version >= engine::logic::SETTINGS {
             writer.section(SETTINGS, |out| self.settings.save(out));
@@ -104,12 +109,23 @@ impl Replica {
         let mut sections = Sections::open(bytes, MAGIC)?;
         let mut replica = sections.read(POSITION, |reader| load_position(reader, cluster))?;
         replica.sessions = sections.read(SESSIONS, |reader| load_sessions(reader, replica.logic_version))?;
+        if replica.logic_version >= RELEASED_SESSIONS && sections.is_next(EXPIRED) {
+            let (sessions, now_ns) = (&mut replica.sessions, replica.position.time_ns);
+            replica.expired_owners = sections.read(EXPIRED, |reader| ExpiredOwners::load(sessions, now_ns, reader))?;
+        }
         if replica.generation != 0 {
             sections.read(GENERATION, |reader| load_restore_marks(&mut replica.sessions, reader))?;
         }
         sections.read(COPIES, |reader| load_copies(&mut replica.sessions, reader))?;
         if replica.logic_version >= GATEWAYS {
-            replica.keys = sections.read(KEYS, |reader| load_keys(&replica.sessions, replica.logic_version, reader))?;
+            replica.keys = sections
+                .read(KEYS, |reader| IdempotencyKeys::load_tree(&replica.sessions, replica.logic_version, reader))?;
+        }
+        if replica.logic_version >= COMPACT_KEYS {
+            replica.keys.set_limits(KeyLimits::DEFAULT);
+            if sections.is_next(KEY_PAGES) {
+                sections.read(KEY_PAGES, |reader| replica.keys.load_pages(&replica.sessions, reader))?;
+            }
         }
         if replica.logic_version >= engine::logic::SETTINGS {
             replica.settings = sections.read(SETTINGS, |reader| SettingsState::load(reader, replica.position.seq))?;
@@ -173,7 +189,8 @@ fn load_position(reader: &mut Reader, cluster: &ClusterId) -> Result<Replica, Sn
 fn save_sessions(sessions: &Sessions, logic_version: u32, out: &mut Writer) {
     out.u32(sessions.new_id_min());
     let placeholder = Session { expired: true, next_number: 1, ..Session::default() };
-    let mut all_expired = sessions.expired_ids().flat_map(|(first, last)| first..=last).peekable();
+    let listed_ranges = sessions.expired_ids().filter(|_| logic_version < RELEASED_SESSIONS);
+    let mut all_expired = listed_ranges.flat_map(|(first, last)| first..=last).peekable();
     for (id, session) in sessions.iter() {
         while let Some(earlier) = all_expired.next_if(|earlier| *earlier < id) {
             save_session(earlier, &placeholder, logic_version, out);
@@ -208,11 +225,11 @@ fn save_session(id: u32, session: &Session, logic_version: u32, out: &mut Writer
     // The detach time is meaningless for a logged-on or expired session, so it is stored as 0.
     out.i64(if session.is_detached() { session.detached_ns } else { 0 });
     out.count(session.outcomes.len());
-    session.outcomes.iter().for_each(|outcome| save_outcome(outcome, out));
+    session.outcomes.iter().for_each(|outcome| outcome.save(out));
     out.count(session.closed.len());
     for (number, outcome) in &session.closed {
         out.u64(*number);
-        save_outcome(outcome, out);
+        outcome.save(out);
     }
 }
 
@@ -225,6 +242,7 @@ fn load_sessions(reader: &mut Reader, logic_version: u32) -> Result<Sessions, Sn
         reader.check(id >= lower_bound && id < u32::MAX, "sessions out of order")?;
         lower_bound = id + 1;
         let session = load_session(reader, logic_version)?;
+        reader.check(!session.expired || logic_version < RELEASED_SESSIONS, "an expired session is listed")?;
         reader.check(sessions.restore(id, session), "too many sessions")?;
     }
     Ok(sessions)
@@ -268,7 +286,7 @@ fn load_session(reader: &mut Reader, logic_version: u32) -> Result<Session, Snap
     reader
         .check(session.is_detached() || session.detached_ns == 0, "a logged-on or expired session has a detach time")?;
     for _ in 0..reader.u32()? {
-        session.outcomes.push_back(load_outcome(reader)?);
+        session.outcomes.push_back(Outcome::load(reader)?);
     }
     reader.check((session.outcomes.len() as u64) < next_number, "more outcomes than commands")?;
     let mut lower_bound = next_number;
@@ -276,7 +294,7 @@ fn load_session(reader: &mut Reader, logic_version: u32) -> Result<Session, Snap
         let number = reader.u64()?;
         reader.check(number > lower_bound, "closed numbers out of order")?;
         lower_bound = number;
-        session.closed.insert(number, load_outcome(reader)?);
+        session.closed.insert(number, Outcome::load(reader)?);
     }
     reader.check(!expired || session.outcome_count() == 0, "an expired session has outcomes")?;
     Ok(session)
@@ -306,35 +324,6 @@ fn load_name(reader: &mut Reader) -> Result<Option<Box<SessionName>>, SnapshotEr
     name[..length].copy_from_slice(reader.bytes(length)?);
     reader.check(names::is_text(&name), "a name is not valid text")?;
     Ok(names::non_empty(name).map(Box::new))
-}
-
-fn save_outcome(outcome: &Outcome, out: &mut Writer) {
-    out.u64(outcome.seq);
-    out.i64(outcome.time_ns);
-    out.u64(outcome.order_id);
-    out.u64(outcome.cl_ord_id);
-    out.u32(outcome.crc);
-    out.u32(outcome.events);
-    out.u8(outcome.kind as u8);
-    out.u8(outcome.reason.map_or(NO_REASON, |reason| reason as u8));
-}
-
-/// Stored reason of an outcome that is not a reject.
-const NO_REASON: u8 = RejectReason::NullVal as u8;
-
-fn load_outcome(reader: &mut Reader) -> Result<Outcome, SnapshotError> {
-    let (seq, time_ns, order_id, cl_ord_id) = (reader.u64()?, reader.i64()?, reader.u64()?, reader.u64()?);
-    let (crc, events) = (reader.u32()?, reader.u32()?);
-    let kind = OutcomeKind::from(reader.u8()?);
-    reader.check(kind != OutcomeKind::NullVal, "unknown outcome kind")?;
-    let raw = reader.u8()?;
-    let reason = (raw != NO_REASON).then(|| RejectReason::from(raw));
-    reader.check(reason != Some(RejectReason::NullVal), "unknown reject reason")?;
-    reader.check(
-        reason.is_some() == (kind == OutcomeKind::Rejected),
-        "the reject reason does not match the outcome kind",
-    )?;
-    Ok(Outcome { seq, time_ns, order_id, cl_ord_id, crc, events, kind, reason })
 }
 
 fn save_restore_marks(sessions: &Sessions, out: &mut Writer) {
@@ -367,41 +356,4 @@ fn load_copies(sessions: &mut Sessions, reader: &mut Reader) -> Result<(), Snaps
         reader.check(sessions.copies_mut().add(subscriber, source), "too many drop copies")?;
     }
     Ok(())
-}
-
-fn save_keys(keys: &IdempotencyKeys, logic_version: u32, out: &mut Writer) {
-    for ((session, key), entry) in keys.iter() {
-        out.u32(*session);
-        out.bytes(key);
-        out.bytes(&entry.holder.user);
-        if logic_version >= TENANTS {
-            out.bytes(&entry.holder.tenant.unwrap_or(OPERATOR));
-        }
-        out.i64(entry.ends_ns);
-        save_outcome(&entry.outcome, out);
-    }
-}
-
-/// Reads the idempotency keys. Those of expired sessions are queued for eviction.
-fn load_keys(sessions: &Sessions, logic_version: u32, reader: &mut Reader) -> Result<IdempotencyKeys, SnapshotError> {
-    let (mut keys, mut previous) = (IdempotencyKeys::default(), None);
-    while !reader.is_empty() {
-        let key = (reader.u32()?, reader.name()?);
-        reader.check(previous < Some(key), "keys out of order")?;
-        reader.check(sessions.is_known(key.0), "a key belongs to an unknown session")?;
-        let owner = reader.name()?;
-        let live = sessions.get(key.0);
-        reader.check(live.is_none_or(|session| session.owner == owner), "a key's user differs from its session's")?;
-        let tenant = if logic_version >= TENANTS { reader.name()? } else { OPERATOR };
-        let holder = QuotaHolder { user: owner, tenant: (tenant != OPERATOR).then_some(tenant) };
-        let is_same_holder = holder.tenant.is_none() || live.is_none_or(|session| session.holder() == holder);
-        reader.check(is_same_holder, "a key's tenant differs from its session's")?;
-        keys.insert(key, KeyedOutcome { holder, ends_ns: reader.i64()?, outcome: load_outcome(reader)? });
-        reader.check(keys.count() <= limits::IDEMPOTENCY_KEY_QUOTA.max, "too many keys")?;
-        if live.is_none() && previous.is_none_or(|(session, _)| session != key.0) {
-            keys.forget(key.0);
-        }
-        previous = Some(key);
-    }
-    Ok(keys)
 }

@@ -1,5 +1,6 @@
 //! The sequencer's configuration.
 
+use crate::session::idempotency::KeyLimits;
 use messages::durability::Durability;
 
 /// Settings that a node's operator chooses.
@@ -11,6 +12,8 @@ pub struct SequencerConfig {
     pub tick_interval_ns: i64,
     /// Time without a logon after which a session expires; 0 for never.
     pub session_expiry_ns: i64,
+    /// Number and default lifetime of idempotency keys, from logic version `COMPACT_KEYS` on.
+    pub key_limits: KeyLimits,
     /// Logic version of the new epoch. It must not be older than the log's.
     pub logic_version: u32,
 }

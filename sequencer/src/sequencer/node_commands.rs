@@ -21,10 +21,11 @@ const _: () =
     assert!(aligned(SEQUENCED_HEADER_BYTES + COMMAND_HEADER_BYTES + NODE_BODY_BYTES_MAX) <= NODE_COMMAND_BYTES_MAX);
 
 pub(crate) fn open_epoch(epoch: u32, first_session: u32, config: &SequencerConfig, body: &mut [u8]) -> usize {
-    let SequencerConfig { durability, session_expiry_ns, logic_version, .. } = *config;
+    let SequencerConfig { durability, session_expiry_ns, key_limits, logic_version, .. } = *config;
     message!(open_epoch_codec::OpenEpochEncoder, body, |open| {
         open.epoch(epoch).logic_version(logic_version).durability(durability);
-        open.first_session(first_session).session_expiry(session_expiry_ns)
+        open.first_session(first_session).session_expiry(session_expiry_ns);
+        open.keys_max(key_limits.keys_max).default_key_life(key_limits.default_life_ns)
     })
 }
 

@@ -4,6 +4,7 @@ use super::{Sequencer, TimeJump};
 use crate::limits::{EXPIRY_SEARCH_MAX, RELAXED_COMMIT_DELAY_NS, TIME_JUMP_NS_MAX};
 use crate::sequencer::node_commands::{self, NODE_COMMAND_BYTES_MAX};
 use crate::session::table::Session;
+use engine::CustomerStatus;
 use engine::logic::PERSISTENT_SESSIONS;
 use messages::durability::Durability;
 use messages::session_end::SessionEnd;
@@ -71,11 +72,12 @@ impl Sequencer {
     }
 
     /// Returns false for a session with live orders, which no other session could cancel, and for one with a name, a
-    /// position or a kill switch.
+    /// position or a kill switch, unless it is a closed customer's.
     fn may_expire(&self, id: u32) -> bool {
         let engine = self.replica.engine();
         let is_persistent = |session: &Session| {
-            session.name.is_some() || !session.position.is_flat() || engine.has_position_or_kill_switch(id)
+            engine.customer_status(&session.owner) != Some(CustomerStatus::Closed)
+                && (session.name.is_some() || !session.position.is_flat() || engine.has_position_or_kill_switch(id))
         };
         let persists = self.config.logic_version >= PERSISTENT_SESSIONS
             && self.replica.sessions().get(id).is_some_and(is_persistent);

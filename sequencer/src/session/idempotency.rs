@@ -1,15 +1,48 @@
 //! Idempotency keys and their outcomes. A command resent under its key gets the original outcome and is not executed
 //! again. Replicated state.
+//!
+//! From logic version `COMPACT_KEYS` on, new keys are packed into pages. Older keys stay in their tree until they
+//! expire, so an upgrade converts nothing.
 
-use crate::limits::{IDEMPOTENCY_KEY_QUOTA, KEY_EVICTIONS_MAX};
+mod page;
+mod pages;
+mod snapshot;
+mod tree;
+
+use crate::limits::{
+    FORMER_IDEMPOTENCY_KEYS_MAX, IDEMPOTENCY_KEYS_DEFAULT, IDEMPOTENCY_KEYS_MAX, IDEMPOTENCY_KEYS_MIN,
+    KEY_EVICTIONS_MAX, KEY_RESERVE_DIVISOR,
+};
 use crate::log::origin::CommandKey;
-use crate::quota::QuotaStatus;
+use crate::quota::{Quota, QuotaStatus};
 use crate::session::outcome::Outcome;
 use crate::session::tenants::{QuotaHolder, Usage};
-use std::collections::{BTreeMap, BTreeSet};
+use engine::TableUsage;
+use engine::logic::KEY_LIFE_NS;
+use pages::KeyPages;
+use tree::KeyTree;
 
 /// A key with its session id; keys are scoped to a session.
 pub type SessionKey = (u32, CommandKey);
+
+/// The operator's settings for idempotency keys.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct KeyLimits {
+    /// Capacity of the table. Lowering it below the number of keys evicts none.
+    pub keys_max: u32,
+    /// Lifetime of a key that states none.
+    pub default_life_ns: i64,
+}
+
+impl KeyLimits {
+    /// The settings of an epoch that states none.
+    pub const DEFAULT: Self = Self { keys_max: IDEMPOTENCY_KEYS_DEFAULT, default_life_ns: KEY_LIFE_NS };
+
+    /// Returns true if a log may have these settings.
+    pub fn is_valid(self) -> bool {
+        (IDEMPOTENCY_KEYS_MIN..=IDEMPOTENCY_KEYS_MAX).contains(&self.keys_max) && self.default_life_ns > 0
+    }
+}
 
 /// The stored result of a keyed command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,61 +57,90 @@ pub struct KeyedOutcome {
 
 /// The idempotency keys of all sessions.
 pub struct IdempotencyKeys {
-    commands: BTreeMap<SessionKey, KeyedOutcome>,
-    by_expiry: BTreeSet<(i64, SessionKey)>,
+    /// `None` before logic version `COMPACT_KEYS`.
+    limits: Option<KeyLimits>,
+    pages: KeyPages,
+    tree: KeyTree,
     /// Number of keys per user and tenant.
     usage: Usage,
-    /// Expired sessions whose keys have not been evicted yet.
-    expired_ids: BTreeSet<u32>,
+    /// The holder that was nearest to its quota when it last added a key. Only for metrics, and not replicated.
+    heaviest: QuotaHolder,
     /// Time at which the next eviction is due.
     due_ns: i64,
 }
 
 impl Default for IdempotencyKeys {
     fn default() -> Self {
-        let (commands, by_expiry, usage, expired_ids) = Default::default();
-        Self { commands, by_expiry, usage, expired_ids, due_ns: i64::MAX }
+        let (pages, tree, usage, heaviest) = Default::default();
+        Self { limits: None, pages, tree, usage, heaviest, due_ns: i64::MAX }
     }
 }
 
 impl IdempotencyKeys {
+    /// Applies the settings of an epoch of logic version `COMPACT_KEYS` or later.
+    pub fn set_limits(&mut self, limits: KeyLimits) {
+        self.limits = Some(limits);
+    }
+
+    /// Returns the settings in effect.
+    pub fn limits(&self) -> KeyLimits {
+        self.limits.unwrap_or(KeyLimits { keys_max: FORMER_IDEMPOTENCY_KEYS_MAX, ..KeyLimits::DEFAULT })
+    }
+
     /// Returns the number of keys, including those awaiting eviction.
     pub fn count(&self) -> u32 {
-        self.commands.len() as u32
+        self.pages.count() + self.tree.count()
     }
 
-    /// Iterates over all keys, ascending.
-    pub fn iter(&self) -> impl Iterator<Item = (&SessionKey, &KeyedOutcome)> {
-        self.commands.iter()
-    }
-
-    /// Returns the result stored under this key, unless it has expired.
-    pub fn find(&self, key: &SessionKey, now_ns: i64) -> Option<&KeyedOutcome> {
-        self.commands.get(key).filter(|entry| entry.ends_ns > now_ns)
+    /// Returns the outcome stored under this key, unless it has expired.
+    pub fn find(&self, key: &SessionKey, now_ns: i64) -> Option<Outcome> {
+        self.pages.find(key, now_ns).or_else(|| self.tree.find(key, now_ns))
     }
 
     /// Returns true if the holder may add a key. While evictions are pending the usage is not exact, so the key is
     /// allowed.
     pub fn has_capacity(&self, holder: QuotaHolder, now_ns: i64) -> bool {
-        self.is_eviction_due(now_ns)
-            || self.usage.check(IDEMPOTENCY_KEY_QUOTA, holder, self.count()) == QuotaStatus::Available
+        self.is_eviction_due(now_ns) || self.usage.check(self.quota(), holder, self.count()) == QuotaStatus::Available
     }
 
-    /// Stores a result, replacing an expired one under the same key.
+    fn quota(&self) -> Quota {
+        let max = self.limits().keys_max;
+        Quota { max, reserved: max / KEY_RESERVE_DIVISOR }
+    }
+
+    /// Returns the usage of the table, and that of the quota of its heaviest user.
+    pub fn table_usage(&self) -> [TableUsage; 2] {
+        let (Quota { max, reserved }, count) = (self.quota(), self.count());
+        let (held, left) = (self.usage.charge(self.heaviest), (max - reserved).saturating_sub(count));
+        [
+            TableUsage::new("idempotency_keys", count as usize, max as usize),
+            TableUsage::new("idempotency_key_share", held as usize, left.max(held) as usize),
+        ]
+    }
+
+    /// Stores the result of a key that [`IdempotencyKeys::find`] does not find.
     pub fn insert(&mut self, key: SessionKey, entry: KeyedOutcome) {
-        self.remove(&key);
-        self.commands.insert(key, entry);
-        self.by_expiry.insert((entry.ends_ns, key));
-        self.usage.add(entry.holder);
+        if self.limits.is_some() {
+            self.pages.insert(&key, &entry);
+        } else if let Some(replaced) = self.tree.insert(key, entry) {
+            self.usage.remove(replaced);
+        }
+        self.charge(entry.holder, 1);
         self.due_ns = self.due_ns.min(entry.ends_ns);
+    }
+
+    fn charge(&mut self, holder: QuotaHolder, keys: u32) {
+        self.usage.add_units(holder, keys);
+        if holder != self.heaviest && self.usage.charge(holder) > self.usage.charge(self.heaviest) {
+            self.heaviest = holder;
+        }
     }
 
     /// Queues the keys of an expired session for eviction.
     pub fn forget(&mut self, session: u32) {
-        if self.first_key_of(session).is_some() {
-            self.expired_ids.insert(session);
-            self.due_ns = i64::MIN;
-        }
+        self.pages.forget(session);
+        self.tree.forget(session);
+        self.schedule_eviction();
     }
 
     /// Returns true if an eviction is due.
@@ -90,29 +152,12 @@ impl IdempotencyKeys {
     /// Evicts a bounded number of due keys, so that no frame waits for all of them.
     #[cold]
     pub fn evict_due(&mut self, now_ns: i64) {
-        for _ in 0..KEY_EVICTIONS_MAX {
-            let expired = || self.by_expiry.first().filter(|(ends_ns, _)| *ends_ns <= now_ns).map(|(_, key)| *key);
-            let Some(key) = self.expired_ids.first().and_then(|session| self.first_key_of(*session)).or_else(expired)
-            else {
-                break;
-            };
-            self.remove(&key);
-            if self.expired_ids.contains(&key.0) && self.first_key_of(key.0).is_none() {
-                self.expired_ids.remove(&key.0);
-            }
-        }
-        let next_ns = self.by_expiry.first().map_or(i64::MAX, |(ends_ns, _)| *ends_ns);
-        self.due_ns = if self.expired_ids.is_empty() { next_ns } else { i64::MIN };
+        let evicted = std::iter::from_fn(|| self.tree.evict(now_ns).or_else(|| self.pages.evict(now_ns)));
+        evicted.take(KEY_EVICTIONS_MAX).for_each(|holder| self.usage.remove(holder));
+        self.schedule_eviction();
     }
 
-    fn first_key_of(&self, session: u32) -> Option<SessionKey> {
-        let last = (session, [u8::MAX; 16]);
-        self.commands.range((session, CommandKey::default())..=last).next().map(|(key, _)| *key)
-    }
-
-    fn remove(&mut self, key: &SessionKey) {
-        let Some(KeyedOutcome { holder, ends_ns, .. }) = self.commands.remove(key) else { return };
-        self.by_expiry.remove(&(ends_ns, *key));
-        self.usage.remove(holder);
+    fn schedule_eviction(&mut self) {
+        self.due_ns = self.tree.due_ns().min(self.pages.due_ns());
     }
 }

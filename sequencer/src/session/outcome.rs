@@ -1,7 +1,11 @@
 //! Command outcomes, stored to respond to duplicates and queries.
 
 use engine::event::{Event, RejectReason};
+use engine::snapshot::{Reader, SnapshotError, Writer};
 use messages::outcome_kind::OutcomeKind;
+
+/// Stored reason of an outcome that is not a reject.
+const NO_REASON: u8 = RejectReason::NullVal as u8;
 
 /// The final result of a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,5 +59,33 @@ impl Outcome {
     #[inline]
     pub fn matches_crc(&self, crc: u32) -> bool {
         self.crc == crc || self.kind == OutcomeKind::NotExecuted
+    }
+
+    /// Writes the outcome to a snapshot.
+    pub(crate) fn save(&self, out: &mut Writer) {
+        out.u64(self.seq);
+        out.i64(self.time_ns);
+        out.u64(self.order_id);
+        out.u64(self.cl_ord_id);
+        out.u32(self.crc);
+        out.u32(self.events);
+        out.u8(self.kind as u8);
+        out.u8(self.reason.map_or(NO_REASON, |reason| reason as u8));
+    }
+
+    /// Reads what [`Outcome::save`] wrote.
+    pub(crate) fn load(reader: &mut Reader) -> Result<Self, SnapshotError> {
+        let (seq, time_ns, order_id, cl_ord_id) = (reader.u64()?, reader.i64()?, reader.u64()?, reader.u64()?);
+        let (crc, events) = (reader.u32()?, reader.u32()?);
+        let kind = OutcomeKind::from(reader.u8()?);
+        reader.check(kind != OutcomeKind::NullVal, "unknown outcome kind")?;
+        let raw = reader.u8()?;
+        let reason = (raw != NO_REASON).then(|| RejectReason::from(raw));
+        reader.check(reason != Some(RejectReason::NullVal), "unknown reject reason")?;
+        reader.check(
+            reason.is_some() == (kind == OutcomeKind::Rejected),
+            "the reject reason does not match the outcome kind",
+        )?;
+        Ok(Self { seq, time_ns, order_id, cl_ord_id, crc, events, kind, reason })
     }
 }

@@ -85,6 +85,12 @@ impl Session {
         !self.open && !self.expired
     }
 
+    /// Ends the logon. A burst may have grown the queue of outcomes to 3 MB, which a named session would keep for ever.
+    fn detach(&mut self, time_ns: i64) {
+        (self.open, self.detached_ns) = (false, time_ns);
+        self.outcomes.shrink_to_fit();
+    }
+
     /// Returns the number of stored outcomes.
     #[inline]
     pub fn outcome_count(&self) -> u64 {
@@ -203,7 +209,12 @@ impl Sessions {
 
     /// Returns true if a session with this id exists or has expired.
     pub fn is_known(&self, id: u32) -> bool {
-        self.get(id).is_some() || self.by_id.was_removed(id)
+        self.get(id).is_some() || self.has_expired(id)
+    }
+
+    /// Returns true if the session with this id has expired and was removed.
+    pub(crate) fn has_expired(&self, id: u32) -> bool {
+        self.by_id.was_removed(id)
     }
 
     /// Iterates over the ids of expired sessions as inclusive ranges, ascending.
@@ -240,7 +251,7 @@ impl Sessions {
     /// Restores a session from a snapshot; `id` must be above all earlier ids. Returns false if the table is full.
     pub(crate) fn restore(&mut self, id: u32, session: Session) -> bool {
         if session.expired {
-            self.by_id.push_removed(id);
+            self.restore_expired(id, id);
             return true;
         }
         let has_capacity = self.count() < SESSION_QUOTA.max;
@@ -252,6 +263,11 @@ impl Sessions {
             self.by_id.push(id, session);
         }
         has_capacity
+    }
+
+    /// Restores an inclusive range of expired ids from a snapshot; it must be above all earlier ranges.
+    pub(crate) fn restore_expired(&mut self, first: u32, last: u32) {
+        self.by_id.push_removed(first, last);
     }
 
     /// Sets the lowest id for a new session.
@@ -331,8 +347,7 @@ impl Sessions {
     pub fn close(&mut self, id: u32, epoch: u32, time_ns: i64) -> bool {
         match self.by_id.get_mut(id) {
             Some(session) if session.open && session.epoch == epoch => {
-                session.open = false;
-                session.detached_ns = time_ns;
+                session.detach(time_ns);
                 self.detached.insert((time_ns, id));
                 true
             }
@@ -346,8 +361,7 @@ impl Sessions {
         self.new_id_min = self.new_id_min.max(new_id_min);
         let mut ended = Vec::new();
         for (id, session) in self.by_id.iter_mut().filter(|(_, session)| session.open) {
-            session.open = false;
-            session.detached_ns = time_ns;
+            session.detach(time_ns);
             self.detached.insert((time_ns, id));
             ended.push(id);
         }

@@ -50,7 +50,11 @@ pub(crate) struct Usage(BTreeMap<UserName, u32>);
 
 impl Usage {
     pub fn add(&mut self, holder: QuotaHolder) {
-        [holder.user].into_iter().chain(holder.tenant).for_each(|name| *self.0.entry(name).or_default() += 1);
+        self.add_units(holder, 1);
+    }
+
+    pub fn add_units(&mut self, holder: QuotaHolder, units: u32) {
+        [holder.user].into_iter().chain(holder.tenant).for_each(|name| *self.0.entry(name).or_default() += units);
     }
 
     pub fn remove(&mut self, holder: QuotaHolder) {
@@ -62,15 +66,16 @@ impl Usage {
         }
     }
 
-    /// Checks if the holder may take another unit, given the total `in_use`. A tenant's quota comes out of its user's,
-    /// so that a user gains nothing by inventing tenants. The operator has no quota to divide.
+    /// Returns the units that count against the holder's quota. A tenant's quota comes out of its user's, so that a
+    /// user gains nothing by inventing tenants. The operator has no quota to divide.
+    pub fn charge(&self, holder: QuotaHolder) -> u32 {
+        let names = [holder.user].into_iter().chain(holder.tenant).filter(|name| *name != OPERATOR);
+        names.filter_map(|name| self.0.get(&name)).sum()
+    }
+
+    /// Checks if the holder may take another unit, given the total `in_use`.
     pub fn check(&self, quota: Quota, holder: QuotaHolder, in_use: u32) -> QuotaStatus {
-        let count = |name: UserName| self.0.get(&name).copied().unwrap_or(0);
-        match holder.tenant {
-            None => quota.check(holder.user, count(holder.user), in_use),
-            Some(tenant) if holder.user == OPERATOR => quota.check(tenant, count(tenant), in_use),
-            Some(tenant) => quota.check(tenant, count(tenant) + count(holder.user), in_use),
-        }
+        quota.check(holder.tenant.unwrap_or(holder.user), self.charge(holder), in_use)
     }
 }
 

@@ -18,7 +18,7 @@ use sequencer::ingress::intake::{Attached, Claim};
 use sequencer::limits::COPY_SUBSCRIBERS_MAX;
 use sequencer::log::frame::MESSAGE_HEADER_BYTES;
 use sequencer::replica::Replica;
-use sequencer::sequencer::{Sequencer, SequencerConfig};
+use sequencer::sequencer::{KeyLimits, Sequencer, SequencerConfig};
 use sequencer::session::users::{OPERATOR, User};
 
 const TRADE: Roles = Roles(1);
@@ -213,7 +213,13 @@ fn the_subscribers_of_one_session_are_limited() {
 fn subscription_results(logic_version: u32, requests: &[(Claim, usize)]) -> (Vec<usize>, Vec<Event>) {
     let mut node = TestSequencer::new(Fsync);
     let (durability, tick_interval_ns, session_expiry_ns) = (Fsync, SECOND_NS, 0);
-    let config = SequencerConfig { durability, tick_interval_ns, session_expiry_ns, logic_version };
+    let config = SequencerConfig {
+        durability,
+        tick_interval_ns,
+        session_expiry_ns,
+        key_limits: KeyLimits::DEFAULT,
+        logic_version,
+    };
     node.sequencer = Sequencer::new(config, Replica::default(), node.now_ns);
     let source = node.sequencer.open_session(requests[0].0, TRADER).expect("new").session;
     let mut last = Vec::new();
@@ -303,7 +309,13 @@ fn a_subscription_ends_when_either_session_expires() {
 fn drop_copy_is_an_unknown_command_before_logic_version_3() {
     let mut node = TestSequencer::new(Fsync);
     let (durability, tick_interval_ns, session_expiry_ns) = (Fsync, SECOND_NS, 0);
-    let config = SequencerConfig { durability, tick_interval_ns, session_expiry_ns, logic_version: 2 };
+    let config = SequencerConfig {
+        durability,
+        tick_interval_ns,
+        session_expiry_ns,
+        key_limits: KeyLimits::DEFAULT,
+        logic_version: 2,
+    };
     node.sequencer = Sequencer::new(config, Replica::default(), node.now_ns);
     let (first, second) = (node.log_on(), node.log_on());
     node.send(&command(first, 1, &drop_copy(second.session, true)));

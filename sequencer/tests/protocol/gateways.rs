@@ -2,7 +2,7 @@
 
 use crate::egress_harness::{EgressHarness, decode_logon};
 use crate::harness::{
-    EXPIRY_NS, SECOND_NS, TestSequencer, command, instrument, logoff, new_order, sell_order, takeover,
+    CONNECTION, EXPIRY_NS, SECOND_NS, TestSequencer, command, instrument, logoff, new_order, sell_order, takeover,
 };
 use crate::snapshots::assert_snapshots_match_replay;
 use engine::event::{Event, RejectReason};
@@ -14,9 +14,10 @@ use messages::outcome_kind::OutcomeKind;
 use messages::roles::Roles;
 use messages::{origin_codec, set_numbers_codec};
 use sequencer::ingress::intake::{Attached, Claim, Verdict};
-use sequencer::limits::{IDEMPOTENCY_KEY_QUOTA, KEY_EVICTIONS_MAX};
+use sequencer::limits::{FORMER_IDEMPOTENCY_KEYS_MAX, KEY_EVICTIONS_MAX};
 use sequencer::log::frame::MESSAGE_HEADER_BYTES;
 use sequencer::replica::{Applied, Replica};
+use sequencer::sequencer::{KeyLimits, Sequencer, SequencerConfig};
 use sequencer::session::gateway_numbers::GatewayNumbers;
 use sequencer::session::idempotency::{IdempotencyKeys, KeyedOutcome};
 use sequencer::session::outcome::Outcome;
@@ -46,14 +47,14 @@ pub fn set_numbers(next_in: Option<u64>, restarts: bool) -> Vec<u8> {
 }
 
 /// A session that sends commands one at a time.
-struct GatewaySession {
-    node: TestSequencer,
+pub struct GatewaySession {
+    pub node: TestSequencer,
     logon: Attached,
     number: u64,
 }
 
 impl GatewaySession {
-    fn new(logic_version: u32) -> Self {
+    pub fn new(logic_version: u32) -> Self {
         let mut node = TestSequencer::with_logic_version(logic_version, Fsync, Replica::default(), Vec::new());
         let logon = node.log_on();
         node.advance_and_settle();
@@ -62,8 +63,24 @@ impl GatewaySession {
         gateway
     }
 
+    /// Restarts the node with other settings, and continues the session.
+    pub fn restarted(self, logic_version: u32, key_limits: KeyLimits) -> Self {
+        let (mut node, durability) = (self.node, Fsync);
+        let config = SequencerConfig {
+            durability,
+            tick_interval_ns: SECOND_NS,
+            session_expiry_ns: EXPIRY_NS,
+            key_limits,
+            logic_version,
+        };
+        node.sequencer = Sequencer::new(config, node.replayed(), node.now_ns);
+        let logon = node.sequencer.open_session(takeover(self.logon.session), CONNECTION).expect("the session");
+        node.advance_and_settle();
+        Self { node, logon, number: self.number }
+    }
+
     /// Sends and executes a command, and returns its result.
-    fn send(&mut self, body: &[u8]) -> (Applied, Vec<Event>) {
+    pub fn send(&mut self, body: &[u8]) -> (Applied, Vec<Event>) {
         self.number += 1;
         assert_eq!(self.node.send(&command(self.logon, self.number, body)), Verdict::Stamp);
         self.node.advance_and_settle();
@@ -83,7 +100,7 @@ impl GatewaySession {
         self.node.sequencer.replica().engine().live_orders()
     }
 
-    fn run_for(&mut self, duration_ns: i64) {
+    pub fn run_for(&mut self, duration_ns: i64) {
         for _ in 0..duration_ns / SECOND_NS {
             self.node.now_ns += SECOND_NS;
             self.node.advance_and_settle();
@@ -91,14 +108,14 @@ impl GatewaySession {
     }
 }
 
-fn rejected(executed: &(Applied, Vec<Event>)) -> Option<(u64, RejectReason)> {
+pub fn rejected(executed: &(Applied, Vec<Event>)) -> Option<(u64, RejectReason)> {
     match &executed.1[..] {
         [Event::Rejected(rejected)] => Some((rejected.cl_ord_id, rejected.reason)),
         _ => None,
     }
 }
 
-fn repeated(executed: &(Applied, Vec<Event>)) -> Option<(u64, Outcome)> {
+pub fn repeated(executed: &(Applied, Vec<Event>)) -> Option<(u64, Outcome)> {
     match executed.0 {
         Applied::Repeated { number, outcome } if executed.1.is_empty() => Some((number, outcome)),
         _ => None,
@@ -120,7 +137,7 @@ fn a_key_is_recognised_after_an_upgrade_of_the_client_or_the_logic_version() {
         gateway.node =
             TestSequencer::with_logic_version(KEYS_ACROSS_SCHEMAS, Fsync, gateway.node.replayed(), gateway.node.log);
         let claim = crate::harness::takeover(gateway.logon.session);
-        gateway.logon = gateway.node.sequencer.open_session(claim, crate::harness::CONNECTION).expect("the session");
+        gateway.logon = gateway.node.sequencer.open_session(claim, CONNECTION).expect("the session");
         gateway.node.advance_and_settle();
         assert!(repeated(&gateway.send(&order(6))).is_some(), "first under logic {first_logic}, schema {first_schema}");
         assert_eq!(rejected(&gateway.send(&keyed(new_order(2), KEY))), Some((2, RejectReason::KeyReused)));
@@ -317,7 +334,7 @@ fn keys_have_a_quota_per_user_and_are_evicted_incrementally() {
         id += 1;
         keys.insert((1, id.to_le_bytes()), keyed_outcome(TRADER, 5));
     }
-    assert_eq!(keys.count(), (IDEMPOTENCY_KEY_QUOTA.max - IDEMPOTENCY_KEY_QUOTA.reserved) / 2);
+    assert_eq!(keys.count(), (FORMER_IDEMPOTENCY_KEYS_MAX - (1 << 14)) / 2);
     assert!(keys.has_capacity(holder(*b"somebody else\0\0\0"), 0) && keys.has_capacity(holder(OPERATOR), 0));
     keys.insert((2, OTHER_KEY), keyed_outcome(OPERATOR, 6));
     assert!(!keys.is_eviction_due(4) && keys.is_eviction_due(5));
@@ -329,7 +346,7 @@ fn keys_have_a_quota_per_user_and_are_evicted_incrementally() {
     while keys.is_eviction_due(5) {
         keys.evict_due(5);
     }
-    assert_eq!(keys.iter().map(|(key, _)| *key).collect::<Vec<_>>(), [(2, OTHER_KEY)]);
+    assert!(keys.count() == 1 && keys.find(&(2, OTHER_KEY), 5).is_some());
 }
 
 fn holder(user: [u8; 16]) -> QuotaHolder {

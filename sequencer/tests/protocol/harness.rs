@@ -10,7 +10,7 @@ use sequencer::log::frame::{
 };
 use sequencer::node::Journal;
 use sequencer::replica::{Applied, Replica};
-use sequencer::sequencer::{FrameSink, Sequencer, SequencerConfig};
+use sequencer::sequencer::{FrameSink, KeyLimits, Sequencer, SequencerConfig};
 use sequencer::session::drop_copies::DropCopies;
 
 pub const SECOND_NS: i64 = 1_000_000_000;
@@ -63,8 +63,13 @@ impl TestSequencer {
 
     pub fn with_logic_version(logic_version: u32, durability: Durability, replica: Replica, log: Vec<Vec<u8>>) -> Self {
         let now_ns = 1_000 * SECOND_NS;
-        let config =
-            SequencerConfig { durability, tick_interval_ns: SECOND_NS, session_expiry_ns: EXPIRY_NS, logic_version };
+        let config = SequencerConfig {
+            durability,
+            tick_interval_ns: SECOND_NS,
+            session_expiry_ns: EXPIRY_NS,
+            key_limits: KeyLimits::DEFAULT,
+            logic_version,
+        };
         Self { sequencer: Sequencer::new(config, replica, now_ns), executed: ExecutedFrames::default(), log, now_ns }
     }
 

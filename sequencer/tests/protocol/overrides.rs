@@ -7,7 +7,7 @@ use messages::durability::Durability::Fsync;
 use sequencer::ingress::intake::Claim;
 use sequencer::log::block::{BlockError, SealedBlock};
 use sequencer::replica::Replica;
-use sequencer::sequencer::{Sequencer, SequencerConfig};
+use sequencer::sequencer::{KeyLimits, Sequencer, SequencerConfig};
 
 /// Returns a sequencer that has executed three orders, and the seq and CRC of the second.
 fn after_three_orders() -> (TestSequencer, u64, u32) {
@@ -62,8 +62,13 @@ fn an_override_for_another_command_or_a_node_command_is_an_error() {
 #[test]
 fn an_epoch_sets_its_logic_version_which_never_decreases() {
     let open = |replica: Replica, logic_version: u32| {
-        let config =
-            SequencerConfig { durability: Fsync, tick_interval_ns: SECOND_NS, session_expiry_ns: 0, logic_version };
+        let config = SequencerConfig {
+            durability: Fsync,
+            tick_interval_ns: SECOND_NS,
+            session_expiry_ns: 0,
+            key_limits: KeyLimits::DEFAULT,
+            logic_version,
+        };
         let mut sequencer = Sequencer::new(config, replica, 0);
         sequencer.open_session(Claim::default(), CONNECTION).expect("a new session");
         let (index, block) = sequencer.next_block().expect("the epoch's first block");

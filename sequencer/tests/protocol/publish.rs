@@ -1,13 +1,20 @@
 //! Users' messages: who may publish, what is valid, and how keys apply.
 
 use crate::gateways::origin;
-use crate::harness::{CONNECTION, SECOND_NS, TestSequencer, command, new_order};
+use crate::harness::{CONNECTION, SECOND_NS, TestSequencer, body, command, instrument, new_order};
 use crate::snapshots::assert_snapshots_match_replay;
-use engine::event::RejectReason::{self, KeyReused, Malformed, NotAllowed, UnknownCommand};
+use engine::event::RejectReason::{
+    self, KeyReused, Killed, Malformed, NotAllowed, RateExceeded, UnknownCommand, UserDisabled,
+};
 use engine::event::{Administered, Event};
-use engine::logic::MESSAGES;
+use engine::logic::{MESSAGE_LIMITS, MESSAGES};
+use engine::message;
+use messages::boolean::Boolean;
+use messages::cancel_on::CancelOn;
 use messages::durability::Durability::Fsync;
+use messages::risk_scope::RiskScope;
 use messages::roles::Roles;
+use messages::user_action::UserAction;
 use sequencer::ingress::intake::{Attached, Claim, Verdict};
 use sequencer::log::publish::Publish;
 use sequencer::replica::{Applied, Replica};
@@ -47,13 +54,19 @@ impl Publisher {
         Self { node, logon, number: 0 }
     }
 
+    /// Stamps an operator's command, which is executed before the publisher's next one.
+    fn administer(&mut self, body: &[u8]) {
+        let operator = self.node.log_on();
+        assert_eq!(self.node.send(&command(operator, 1, body)), Verdict::Stamp);
+    }
+
     /// Executes a command, and returns the seq in its response.
     fn send(&mut self, body: &[u8]) -> Result<u64, RejectReason> {
         self.number += 1;
         assert_eq!(self.node.send(&command(self.logon, self.number, body)), Verdict::Stamp);
-        self.node.executed.0.clear();
+        let stamped = self.node.sequencer.positions().stamped;
         self.node.advance_and_settle();
-        let (seq, applied, events) = &self.node.executed.0[0];
+        let (seq, applied, events) = self.node.executed.0.iter().rfind(|(seq, ..)| *seq == stamped).expect("its frame");
         match (applied, &events[..]) {
             (Applied::Repeated { outcome, .. }, []) => Ok(outcome.seq),
             (_, [Event::Administered(Administered { template: 140, id, .. })]) if *id == self.logon.session => Ok(*seq),
@@ -124,4 +137,66 @@ fn a_payload_that_resembles_an_origin_is_not_obeyed() {
     assert!(seqs[0] < seqs[1] && seqs[1] < seqs[2]);
     let sessions = publisher.node.sequencer.replica().sessions();
     assert_ne!(sessions.get(publisher.logon.session).expect("a session").numbers.next_in, 99);
+}
+
+fn rate_limit(session: u32, messages_per_s: u32) -> Vec<u8> {
+    body(|bytes| {
+        message!(set_limits_codec::SetLimitsEncoder, bytes, |set| {
+            set.scope(RiskScope::Session).id(session).rate_interval(SECOND_NS).max_messages(messages_per_s);
+            set.max_order_qty_opt(None).max_order_value_opt(None).max_position_opt(None);
+            set.max_open_orders_opt(None).cancel_on(CancelOn(0))
+        })
+    })
+}
+
+fn kill_switch(session: u32, engaged: Boolean) -> Vec<u8> {
+    body(|bytes| {
+        message!(set_kill_switch_codec::SetKillSwitchEncoder, bytes, |set| {
+            set.scope(RiskScope::Session).id(session).engaged(engaged)
+        })
+    })
+}
+
+fn user_status(action: UserAction) -> Vec<u8> {
+    body(|bytes| {
+        message!(set_user_status_codec::SetUserStatusEncoder, bytes, |set| {
+            set.user(b"sixteen-letters.").session(0).action(action)
+        })
+    })
+}
+
+#[test]
+fn from_logic_version_9_a_rate_limit_a_kill_switch_and_disabling_reject_messages() {
+    let controls = [
+        (rate_limit(1, 1), RateExceeded),
+        (kill_switch(1, Boolean::True), Killed),
+        (user_status(UserAction::Kill), Killed),
+        (user_status(UserAction::Disable), UserDisabled),
+    ];
+    for ((control, reason), version) in controls.iter().flat_map(|it| [(it, MESSAGE_LIMITS - 1), (it, MESSAGE_LIMITS)])
+    {
+        for body in [message(b"t", b"x"), message(b"", b"")] {
+            let mut publisher = Publisher::new(version, PUBLISH);
+            publisher.administer(control);
+            if *reason == RateExceeded {
+                assert!(publisher.send(&body).is_ok());
+            }
+            assert_eq!(publisher.send(&body).err(), (version == MESSAGE_LIMITS).then_some(*reason));
+            assert_snapshots_match_replay(&publisher.node.log);
+        }
+    }
+}
+
+#[test]
+fn messages_and_orders_share_a_rate_and_a_limited_message_leaves_its_key_free() {
+    let (mut publisher, body) = (Publisher::new(MESSAGE_LIMITS, ALL_ROLES), keyed(&message(b"t", b"x")));
+    publisher.administer(&instrument());
+    publisher.administer(&rate_limit(1, 1));
+    assert!(publisher.send(&message(b"t", b"first")).is_ok());
+    assert_eq!([publisher.send(&new_order(1)), publisher.send(&body)], [Err(RateExceeded); 2]);
+    publisher.node.now_ns += SECOND_NS;
+    publisher.node.advance_and_settle();
+    let seq = publisher.send(&body).expect("an ack");
+    assert_eq!(publisher.node.sequencer.replica().position().seq, seq, "it is published, not repeated");
+    assert_eq!(publisher.send(&body), Ok(seq), "a repeat is not limited");
 }

@@ -12,7 +12,7 @@ use sequencer::limits::{BLOCK_HEADER_BYTES, SESSION_IDS_PER_GRANT, SESSION_QUOTA
 use sequencer::log::block::BlockError;
 use sequencer::log::frame::{SequencedFrame, aligned};
 use sequencer::replica::{Applied, Replica};
-use sequencer::sequencer::{Sequencer, SequencerConfig};
+use sequencer::sequencer::{KeyLimits, Sequencer, SequencerConfig};
 use sequencer::session::table::Sessions;
 use sequencer::session::users::User;
 
@@ -155,7 +155,13 @@ fn a_relaxed_epoch_is_granted_more_ids_and_uses_none_before_the_grant_is_persist
 fn older_logic_versions_grant_no_more_ids() {
     let mut node = TestSequencer::new(Relaxed);
     let (durability, tick_interval_ns, session_expiry_ns) = (Relaxed, SECOND_NS, 0);
-    let config = SequencerConfig { durability, tick_interval_ns, session_expiry_ns, logic_version: QUOTAS - 1 };
+    let config = SequencerConfig {
+        durability,
+        tick_interval_ns,
+        session_expiry_ns,
+        key_limits: KeyLimits::DEFAULT,
+        logic_version: QUOTAS - 1,
+    };
     node.sequencer = Sequencer::new(config, Replica::default(), node.now_ns);
     for _ in 0..SESSIONS_PER_RELAXED_EPOCH {
         node.log_on();

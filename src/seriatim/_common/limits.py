@@ -8,6 +8,15 @@ from typing import Any
 ORDERS_MAX = 1 << 22
 """Maximum number of live orders in all books; mirrors the engine's limit."""
 
+IDEMPOTENCY_KEYS_DEFAULT = 1 << 24
+"""Default capacity for idempotency keys. This constant and the next two mirror `sequencer/src/limits.rs`."""
+
+IDEMPOTENCY_KEYS_MIN = 64
+IDEMPOTENCY_KEYS_MAX = 1 << 28
+
+KEY_LIFE_S = 86_400
+"""Default lifetime of an idempotency key; mirrors `KEY_LIFE_NS` of `engine/src/logic.rs`."""
+
 FIRST_GENERATION = 1
 """The generation of a log that was never restored. This constant and the next two mirror
 `sequencer/src/replica/generation.rs`.

@@ -86,7 +86,13 @@ class Session:
         """Send COMMAND rows and return how many; None while the session is not logged on."""
     def send_encoded(self, commands: list[bytes]) -> tuple[int, int]: ...
     def command(
-        self, message: object, key: str | bytes | None, key_life_s: float, next_in: int | None, awaits_response: bool, /
+        self,
+        message: object,
+        key: str | bytes | None,
+        key_life_s: float | None,
+        next_in: int | None,
+        awaits_response: bool,
+        /,
     ) -> Request: ...
     def batch(self, topic: str, key: tuple[bytes, int] | None) -> Batch:
         """`key` is 16 bytes and their lifetime in nanoseconds. Raises ValueError for an invalid topic."""

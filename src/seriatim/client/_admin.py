@@ -15,7 +15,6 @@ from typing import Protocol, TypeVar
 
 from seriatim.client._blocking import Client
 from seriatim.client._commands import AnyCommand
-from seriatim.client._origin import KEY_LIFE_S
 from seriatim.client._session import events_of
 from seriatim.engine import Command, EventArray, EventKind
 from seriatim.engine.bodies import message_of
@@ -75,7 +74,7 @@ def call_many(client: Client, commands: Iterable[CommandT]) -> Iterator[tuple[Co
     """Like `client.call` for each command, with several in flight."""
     remaining = iter(commands)
     while batch := list(islice(remaining, IN_FLIGHT_MAX)):
-        requests = [client._session.command(each, None, KEY_LIFE_S, None, True) for each in batch]
+        requests = [client._session.command(each, None, None, None, True) for each in batch]
         try:
             for request in requests:
                 if not (request.step() or request.number):  # unsent, and no later one may overtake it

@@ -12,7 +12,6 @@ from seriatim._core import client as core
 from seriatim.client._async_publishing import publish_all_async
 from seriatim.client._commands import AnyCommand, check_rows
 from seriatim.client._messages import Payload, SequencedMessage
-from seriatim.client._origin import KEY_LIFE_S
 from seriatim.client._outcome import Outcome
 from seriatim.client._publishing import acknowledged_seq, check_payloads, encode_message, open_batch
 from seriatim.client._session import (
@@ -137,7 +136,7 @@ class AsyncClient(BaseClient):
         message: AnyCommand,
         *,
         key: str | bytes | None = None,
-        key_life_s: float = KEY_LIFE_S,
+        key_life_s: float | None = None,
         next_in: int | None = None,
     ) -> int:
         """See `Client.submit`."""
@@ -151,7 +150,7 @@ class AsyncClient(BaseClient):
         message: AnyCommand,
         *,
         key: str | bytes | None = None,
-        key_life_s: float = KEY_LIFE_S,
+        key_life_s: float | None = None,
         next_in: int | None = None,
     ) -> EventArray:
         """See `Client.call`."""
@@ -160,7 +159,7 @@ class AsyncClient(BaseClient):
         return events_of(request)
 
     async def publish(
-        self, topic: str, payload: Payload, *, key: str | bytes | None = None, key_life_s: float = KEY_LIFE_S
+        self, topic: str, payload: Payload, *, key: str | bytes | None = None, key_life_s: float | None = None
     ) -> int:
         """See `Client.publish`."""
         return acknowledged_seq(await self.call(encode_message(topic, payload), key=key, key_life_s=key_life_s))
@@ -171,7 +170,7 @@ class AsyncClient(BaseClient):
         payloads: Iterable[Payload] | AsyncIterable[Payload],
         *,
         key: str | bytes | None = None,
-        key_life_s: float = KEY_LIFE_S,
+        key_life_s: float | None = None,
     ) -> int:
         """See `Client.publish_many`. Other tasks' commands may come between the messages."""
         check_payloads(payloads, Iterable | AsyncIterable)

@@ -9,7 +9,6 @@ import numpy as np
 
 from seriatim.client._commands import AnyCommand, check_rows
 from seriatim.client._messages import Payload, SequencedMessage
-from seriatim.client._origin import KEY_LIFE_S
 from seriatim.client._outcome import Outcome
 from seriatim.client._publishing import acknowledged_seq, check_payloads, encode_message, open_batch, publish_all
 from seriatim.client._session import (
@@ -111,15 +110,15 @@ class Client(BaseClient):
         message: AnyCommand,
         *,
         key: str | bytes | None = None,
-        key_life_s: float = KEY_LIFE_S,
+        key_life_s: float | None = None,
         next_in: int | None = None,
     ) -> int:
         """Send one command and return its number. It waits only for a reconnect, or while the window is full; then it
         raises NoAnswer after `timeout_s`.
 
-        The venue remembers `key` for `key_life_s`. The same command with the same key is not executed again, but gets a
-        row of kind `OUTCOME`; another command with that key is rejected (`KEY_REUSED`). `next_in` is the sequence
-        number that a gateway expects next from its own client.
+        The venue remembers `key` for `key_life_s`; by default for a day, or as its operator has set. The same command
+        with the same key is not executed again, but gets a row of kind `OUTCOME`; another command with that key is
+        rejected (`KEY_REUSED`). `next_in` is the sequence number that a gateway expects next from its own client.
         """
         request = self._session.command(message, key, key_life_s, next_in, False)
         request.finish()
@@ -130,7 +129,7 @@ class Client(BaseClient):
         message: AnyCommand,
         *,
         key: str | bytes | None = None,
-        key_life_s: float = KEY_LIFE_S,
+        key_life_s: float | None = None,
         next_in: int | None = None,
     ) -> EventArray:
         """Send one command like `submit`, wait for its response, and return its events or its outcome. Raises
@@ -141,7 +140,7 @@ class Client(BaseClient):
         return events_of(self._session.command(message, key, key_life_s, next_in, True))
 
     def publish(
-        self, topic: str, payload: Payload, *, key: str | bytes | None = None, key_life_s: float = KEY_LIFE_S
+        self, topic: str, payload: Payload, *, key: str | bytes | None = None, key_life_s: float | None = None
     ) -> int:
         """Publish a message, wait for its ack, and return its seq. It needs the role `publish`.
 
@@ -154,7 +153,12 @@ class Client(BaseClient):
         return acknowledged_seq(self.call(encode_message(topic, payload), key=key, key_life_s=key_life_s))
 
     def publish_many(
-        self, topic: str, payloads: Iterable[Payload], *, key: str | bytes | None = None, key_life_s: float = KEY_LIFE_S
+        self,
+        topic: str,
+        payloads: Iterable[Payload],
+        *,
+        key: str | bytes | None = None,
+        key_life_s: float | None = None,
     ) -> int:
         """Publish messages in order without waiting for each ack, then wait for all. Return the last seq, or 0 if
         there are no payloads. Other events are kept for `poll`.

@@ -9,12 +9,12 @@ from seriatim.client._commands import AnyCommand, body_of
 from seriatim.schemas import MessageHeader, Origin
 
 KEY_BYTES = 16
-KEY_LIFE_S = 86_400.0
-"""Default lifetime of an idempotency key: one day."""
 KEY_LIFE_MAX_S = 2**63 / 1e9
 
 
-def with_origin(message: AnyCommand, key: str | bytes | None, key_life_s: float, next_in: int | None) -> AnyCommand:
+def with_origin(
+    message: AnyCommand, key: str | bytes | None, key_life_s: float | None, next_in: int | None
+) -> AnyCommand:
     """Return the command with its `Origin`, or unchanged if it has none. Raises TypeError or ValueError."""
     if key is None and next_in is None:
         return message
@@ -30,7 +30,7 @@ def with_origin(message: AnyCommand, key: str | bytes | None, key_life_s: float,
     return body[:end] + origin.encode() + body[end:]
 
 
-def encode(message: AnyCommand, key: str | bytes | None, key_life_s: float, next_in: int | None) -> bytes:
+def encode(message: AnyCommand, key: str | bytes | None, key_life_s: float | None, next_in: int | None) -> bytes:
     """The SBE bytes of a command with its origin. The native client calls this for all but valid `NewOrder`s."""
     return body_of(with_origin(message, key, key_life_s, next_in))
 
@@ -46,8 +46,10 @@ def command_key(key: str | bytes) -> bytes:
     return hashlib.sha256(key.encode() if isinstance(key, str) else key).digest()[:KEY_BYTES]
 
 
-def life_ns(key_life_s: float) -> int:
-    """Validate a key's lifetime, and convert it to nanoseconds."""
+def life_ns(key_life_s: float | None) -> int:
+    """Validate a key's lifetime, and convert it to nanoseconds. None gives 0, for the venue's default."""
+    if key_life_s is None:
+        return 0
     if not 1e-9 <= key_life_s < KEY_LIFE_MAX_S:
         raise ValueError(f"key_life_s is {key_life_s}; it must be more than 0 and less than 292 years")
     return int(key_life_s * 1e9)

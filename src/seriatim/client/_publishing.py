@@ -39,7 +39,9 @@ def check_payloads(payloads: object, iterable_type: type | UnionType) -> None:
 
 
 @contextmanager
-def open_batch(session: core.Session, topic: str, key: str | bytes | None, key_life_s: float) -> Generator[core.Batch]:
+def open_batch(
+    session: core.Session, topic: str, key: str | bytes | None, key_life_s: float | None
+) -> Generator[core.Batch]:
     """Begin and end a batch. An exception in between gets the batch's counts."""
     batch = session.batch(topic, None if key is None else (command_key(key), life_ns(key_life_s)))
     try:

@@ -6,7 +6,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from seriatim._core.client import encode_order
-from seriatim.client._origin import KEY_LIFE_S, encode
+from seriatim.client._origin import encode
 from seriatim.engine import NewOrder, Side
 
 EDGE_VALUES = st.sampled_from(
@@ -24,7 +24,7 @@ FIELDS += ("expire_time_ns", "self_trade_group", "self_trade_prevention")
         st.sampled_from((*FIELDS, "post_only", "cl_ord_id", "side", "quantity")), EDGE_VALUES, max_size=1
     ),
     key=st.none() | st.text(max_size=20) | st.binary(max_size=17) | st.binary(min_size=16, max_size=16),
-    key_life_s=st.just(KEY_LIFE_S) | st.floats() | SMALL,
+    key_life_s=st.none() | st.just(86_400.0) | st.floats() | SMALL,
     next_in=st.none() | SMALL | EDGE_VALUES,
 )
 def test_both_encoders_give_the_same_bytes(valid, odd, key, key_life_s, next_in):
@@ -36,4 +36,4 @@ def test_both_encoders_give_the_same_bytes(valid, odd, key, key_life_s, next_in)
 def test_plain_extended_and_keyed_orders_are_encoded_natively():
     for fields, key in (({}, None), ({"post_only": True}, None), ({}, "order 4711")):
         order = NewOrder(1, 1, Side.BUY, 3, 100, **fields)
-        assert encode_order(order, key, KEY_LIFE_S, None) == encode(order, key, KEY_LIFE_S, None)
+        assert encode_order(order, key, None, None) == encode(order, key, None, None)

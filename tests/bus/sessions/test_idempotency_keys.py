@@ -10,7 +10,10 @@ import pytest
 
 from seriatim.client import Client, Link
 from seriatim.client._outcome import read_outcome
+from seriatim.config import NodeConfig
 from seriatim.engine import EventKind, NewOrder, SetNumbers, Side, command_body
+from seriatim.errors import ConfigError
+from seriatim.metrics.counters import counts
 from seriatim.schemas import RejectReason
 from seriatim.tools.journal.snapshot import write_snapshot
 from seriatim.venue.supervisor.node import SupervisedNode
@@ -109,3 +112,34 @@ def test_an_invalid_key_is_refused_before_it_is_sent(client: Client):
     with pytest.raises(ValueError, match="not a complete command"):
         client.submit(command_body(ORDER)[:20], key=KEY)
     assert client.next_number == 1
+
+
+def test_the_limits_of_keys_are_refused_under_a_logic_version_that_would_ignore_them(tmp_path: Path):
+    for setting in {"idempotency_keys": 100}, {"idempotency_key_life_ns": 10**9}:
+        with pytest.raises(ConfigError, match="logic version 8"):
+            NodeConfig(journal=tmp_path, logic_version=8, **setting)
+
+
+def key_table(node: SupervisedNode) -> dict[str, int]:
+    return {each.name: each.value for each in counts(node.aeron_dir) if each.labels == {"table": "idempotency_keys"}}
+
+
+@pytest.mark.system
+def test_the_operator_sets_the_number_of_keys_and_their_default_life(tmp_path: Path):
+    options = "--idempotency-keys", "64", "--idempotency-key-life", "1"
+    with small_node(tmp_path / "journal", None, *options) as node, Client(node.client_config()) as client:
+        client.call(instrument())
+        seq = client.publish("news", b"", key=KEY)
+        wait_for(lambda: client.publish("news", b"", key=KEY) != seq)
+        wait_for(lambda: key_table(node) == {"table entries": 0, "table capacity": 64})
+        client.publish_many("news", [b""] * 64, key="batch", key_life_s=86_400)
+        assert client.call(ORDER, key=KEY)["reason"].tolist() == [RejectReason.TOO_MANY_KEYS]
+        wait_for(lambda: key_table(node)["table entries"] == 64)
+
+
+@pytest.mark.system
+def test_a_key_without_a_life_works_under_logic_version_8(tmp_path: Path):
+    with small_node(tmp_path / "journal", None, "--logic-version", "8") as node, Client(node.client_config()) as client:
+        client.call(instrument())
+        assert [client.call(ORDER, key=KEY)["kind"][0] for _ in range(2)] == [EventKind.ACCEPTED, EventKind.OUTCOME]
+        assert client.publish_many("news", [b""], key="batch") == client.publish_many("news", [b""], key="batch")

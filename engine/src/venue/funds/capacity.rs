@@ -40,11 +40,15 @@ impl Funds {
         let missing = (0..N).filter(|&index| found[index].is_none() && !ids[..index].contains(&ids[index])).count();
         // The pins keep one of these wallets from replacing another.
         found.iter().flatten().for_each(|&wallet| self.wallets.pin(wallet));
-        let unused = if self.capacity.replaces_unused { self.wallets.unused_count() } else { 0 };
-        let fits = self.wallets.count() + missing <= self.capacity.wallets_max + unused;
+        let fits = self.wallets_in_use() + missing <= self.capacity.wallets_max;
         let opened = fits.then(|| ids.map(|id| self.pinned_wallet(&id)));
         found.iter().flatten().chain(opened.iter().flatten()).for_each(|&wallet| self.wallets.unpin(wallet));
         opened.ok_or(RejectReason::TooManyWallets)
+    }
+
+    /// Returns the number of wallets that a new one cannot replace.
+    pub fn wallets_in_use(&self) -> usize {
+        self.wallets.count() - if self.capacity.replaces_unused { self.wallets.unused_count() } else { 0 }
     }
 
     fn pinned_wallet(&mut self, id: &WalletId) -> u32 {

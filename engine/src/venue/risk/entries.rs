@@ -78,19 +78,21 @@ pub(crate) struct RiskEntry {
     pub rate: RateWindow,
 }
 
-/// All risk entries. They are never removed, so their indexes are stable.
+/// All risk entries. Their indexes are stable, and that of a removed entry is reused.
 #[derive(Debug, Default)]
 pub(crate) struct Entries {
     indexes: Registry,
     entries: Vec<RiskEntry>,
     /// Number of configured entries, as opposed to per-user copies of account entries.
     configured: usize,
+    /// The indexes of removed entries. Each is registered under [`free_key`].
+    free: Vec<u32>,
 }
 
 impl Entries {
     #[inline]
     pub fn is_empty(&self) -> bool {
-        self.entries.is_empty()
+        self.configured == 0
     }
 
     /// Returns the number of configured sessions and accounts.
@@ -131,7 +133,7 @@ impl Entries {
         }
         self.configured += 1;
         let (limits, rate) = (Limits::NONE, RateWindow::default());
-        self.entries.push(RiskEntry {
+        let entry = RiskEntry {
             scope,
             id,
             user: OPERATOR_NUMBER,
@@ -141,13 +143,29 @@ impl Entries {
             own_grace_ns: Optional::NONE,
             open_orders: 0,
             rate,
-        });
-        Some(self.indexes.add(key_of(scope, OPERATOR_NUMBER, id)))
+        };
+        let key = key_of(scope, OPERATOR_NUMBER, id);
+        let Some(index) = self.free.pop() else {
+            self.entries.push(entry);
+            return Some(self.indexes.add(key));
+        };
+        self.indexes.replace(free_key(index), key);
+        self[index] = entry;
+        Some(index)
     }
 
-    /// Returns all entries in creation order.
-    pub fn iter(&self) -> impl Iterator<Item = &RiskEntry> {
-        self.entries.iter()
+    /// Removes a session's entry, and returns the index that it had. The caller clears its positions.
+    pub fn remove_session(&mut self, id: u32) -> Option<u32> {
+        let index = self.find(Scope::Session, id)?;
+        self.indexes.replace(key_of(Scope::Session, OPERATOR_NUMBER, id), free_key(index));
+        self.free.push(index);
+        self.configured -= 1;
+        Some(index)
+    }
+
+    /// Returns all entries with their indexes, unordered.
+    pub fn iter(&self) -> impl Iterator<Item = (u32, &RiskEntry)> {
+        (0..).zip(&self.entries).filter(|(index, _)| self.indexes.find(free_key(*index)).is_none())
     }
 }
 
@@ -169,6 +187,11 @@ impl std::ops::IndexMut<u32> for Entries {
 /// Packs a registry key. There are no more users than sessions, so a user number leaves the top two bits for the scope.
 fn key_of(scope: Scope, user: u32, id: u32) -> u64 {
     (scope as u64) << 62 | u64::from(user) << 32 | u64::from(id)
+}
+
+/// Returns a registry key without a scope.
+fn free_key(index: u32) -> u64 {
+    index.into()
 }
 
 #[cfg(test)]

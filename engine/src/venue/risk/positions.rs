@@ -63,6 +63,13 @@ impl Positions {
         &mut self.holdings[index as usize].2
     }
 
+    /// Empties a holding, for the next entry that gets this index.
+    pub fn clear(&mut self, entry: u32, book: u32) {
+        if let Some(index) = self.indexes.find(key_of(entry, book)) {
+            self.holdings[index as usize].2 = Holding::default();
+        }
+    }
+
     /// Adds `lots`, which may be negative, to the open quantity of a side.
     #[inline]
     pub fn add_open(&mut self, entry: u32, book: u32, side: Side, lots: i64) {

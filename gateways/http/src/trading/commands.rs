@@ -10,7 +10,7 @@ use engine::encode_order_command;
 use engine::event::RejectReason;
 use engine::extensions::Extensions;
 use engine::limits::COMMAND_BODY_BYTES_MAX;
-use engine::logic::{EXTENSIONS, SCHEMA_VERSION_OF_KEYS};
+use engine::logic::{EXTENSIONS, SCHEMA_VERSION_OF_KEYS, default_key_life_ns};
 use gateways::addressing::for_logic_version;
 use messages::boolean::Boolean;
 use sha2::{Digest, Sha256};
@@ -19,9 +19,6 @@ use std::ops::Range;
 /// Byte range of the schema version in a message header. Up to logic version 6 the checksum of a keyed command covers
 /// these bytes, so orders always carry [`SCHEMA_VERSION_OF_KEYS`]; their messages have not changed since.
 const VERSION_RANGE: Range<usize> = 6..8;
-
-/// The documented lifetime of an idempotency key: one day.
-const KEY_LIFE_NS: i64 = 86_400_000_000_000;
 
 /// An idempotency key as the log stores it.
 #[derive(Clone, Copy)]
@@ -32,10 +29,10 @@ pub(super) struct CommandKey {
 
 impl CommandKey {
     /// Hashes a client's key, which is decoded as Latin-1 on every route, and the gateway's suffix.
-    pub fn new(key: &[u8], suffix: &str) -> Self {
+    pub fn new(key: &[u8], suffix: &str, logic_version: u32) -> Self {
         let text: String = key.iter().copied().map(char::from).chain(suffix.chars()).collect();
         let hash = Sha256::digest(text);
-        Self { hash: std::array::from_fn(|index| hash[index]), life_ns: KEY_LIFE_NS }
+        Self { hash: std::array::from_fn(|index| hash[index]), life_ns: default_key_life_ns(logic_version) }
     }
 
     /// Makes the key expire at once, so that its command only checks whether it is in use.

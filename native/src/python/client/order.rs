@@ -146,8 +146,12 @@ fn command_key(key: &Bound<PyAny>) -> Option<[u8; KEY_BYTES]> {
     }
 }
 
-/// Converts seconds to nanoseconds. The upper bound of 9e9 s keeps the result within an `i64`.
+/// Converts seconds to nanoseconds. The upper bound of 9e9 s keeps the result within an `i64`. Python's `None` gives 0,
+/// for the venue's default.
 fn life_ns(key_life_s: &Bound<PyAny>) -> Option<i64> {
+    if key_life_s.is_none() {
+        return Some(0);
+    }
     let is_number = key_life_s.is_instance_of::<pyo3::types::PyFloat>() || key_life_s.is_instance_of::<PyInt>();
     let seconds = is_number.then(|| key_life_s.extract::<f64>().ok())??;
     (1e-9..9e9).contains(&seconds).then_some((seconds * 1e9) as i64)

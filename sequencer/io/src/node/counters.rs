@@ -57,7 +57,11 @@ pub fn labels() -> &'static [CString] {
         let refusals = refusal_reasons().map(|(_, reason)| format!("refusals{{reason={reason:?}}}"));
         let stages = STAGES.into_iter().flat_map(LatencyHistogram::labels);
         let all = LABELS.map(String::from).into_iter().chain(refusals).chain(stages).chain(CommandStatistics::labels());
-        all.map(|label| CString::new(label).unwrap_or_default()).collect()
+        let replica = Replica::default();
+        let tables = replica.table_usage().flat_map(|usage| {
+            ["entries", "capacity"].map(|counter| format!("table {counter}{{table={}}}", usage.table))
+        });
+        all.chain(tables).map(|label| CString::new(label).unwrap_or_default()).collect()
     });
     &ALL
 }
@@ -166,6 +170,7 @@ impl Counters {
         for (slot, label) in LABELS.into_iter().enumerate() {
             write(self.addresses.get(slot..).unwrap_or_default(), value(label).into_iter());
         }
+        self.publish_tables(replica);
     }
 
     /// Publishes the per-reason and latency counters. Call it less often than `publish`: there are so many that writing
@@ -176,6 +181,13 @@ impl Counters {
             self.addresses.get(LABELS.len()..).unwrap_or_default(),
             refusals.chain(stage_values(commits)).chain(statistics.values()),
         );
+        self.publish_tables(node.sequencer.replica());
+    }
+
+    /// Publishes the entries and the capacity of each table. They are the last counters.
+    fn publish_tables(&self, replica: &Replica) {
+        let values = || replica.table_usage().flat_map(|usage| [usage.entries as u64, usage.capacity as u64]);
+        write(&self.addresses[self.addresses.len().saturating_sub(values().count())..], values());
     }
 
     /// Publishes only the journal's latencies, for a cluster follower.
