@@ -88,6 +88,7 @@ class Monitor:
         counts["active"], counts["stalled"] = int(runner.phase is Phase.ACTIVE and not is_stalled), int(is_stalled)
         counts["seq"], counts["outputs"] = max(machine.seq, self._copy.read_seq), machine.outputs.logged
         counts["snapshot seq"], counts["snapshot failed"] = snapshotter.saved_seq, int(snapshotter.has_failed)
+        counts["messages rejected"] = runner.rejected_messages
         counts.write()
 
     def _awaited(self, runner: Runner) -> str:

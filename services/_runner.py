@@ -75,7 +75,7 @@ class Runner:
         """The log time at which that wait began."""
         self.sync_probe: ProbeAck | None = None
         """The probe up to which it read when it last finished syncing."""
-        self._backoff = 1
+        self._backoff, self._rejected_before = 1, 0
         self._offset_ns = -math.inf
         """Log time minus `clock_ns`. The host's wall clock may be far from the log's."""
 
@@ -84,6 +84,12 @@ class Runner:
         """True if it waits only for an input, or for a timer that is not due."""
         is_ready = self.phase in (Phase.STANDBY, Phase.ACTIVE)
         return is_ready and not self.machine.outputs and self._until_timer_ns(self._clock_ns()) > 0
+
+    @property
+    def rejected_messages(self) -> int:
+        """The number of messages that this copy has sent, and the venue has rejected."""
+        sender = self._sender
+        return self._rejected_before + (0 if sender is None else sender.rejected_messages)
 
     def apply(self, batch: Events, position: LogPosition) -> None:
         """Execute the next batch. Raises ServiceFailed, and the errors of `turn`."""
@@ -224,4 +230,5 @@ class Runner:
         """Give up the session, without waiting."""
         sender, self._sender = self._sender, None
         if sender is not None:
+            self._rejected_before += sender.rejected_messages
             sender.close()
