@@ -89,6 +89,11 @@ PANELS = (
             "HTTP market data subscribers": "sum(seriatim_http_subscribers)",
         },
     ),
+    Panel(
+        "Tables in use",
+        "percentunit",
+        {"{{table}}": "max by (table) (seriatim_node_table_entries / seriatim_node_table_capacity)"},
+    ),
     Panel("HTTP requests, by status", "reqps", {"{{status}}": rate("seriatim_http_requests_total", "status")}),
     Panel("HTTP request latency, p99", "s", {"{{name}}": quantile(0.99, "seriatim_http_request_seconds", "name")}),
     Panel("FIX clients, by state", "short", {"{{state}}": "sum by (state) (seriatim_fix_clients)"}),

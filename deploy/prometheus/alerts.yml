@@ -64,12 +64,12 @@ groups:
           action: Find the slow stage with `seriatim top`. Stop a flooding client with `seriatim admin session kill`.
 
       - alert: VenueNearCapacity
-        expr: seriatim_node_live_orders > 3.7e6 or seriatim_node_sessions > 0.9e6
+        expr: seriatim_node_table_entries / seriatim_node_table_capacity > 0.8
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: About 90% of the capacity of 4,194,304 live orders or 1,048,576 sessions is in use
-          action: Find their owners with `seriatim admin show`, and cancel abandoned orders.
+          summary: The table {{ $labels.table }} is more than 80% full
+          action: See what frees its entries in docs/reference/engine-limits.md, and their owners with `seriatim admin show`.
 
       - alert: RecorderDown
         expr: seriatim_recorder_up == 0 and max_over_time(seriatim_recorder_up[1d]) == 1
@@ -139,6 +139,13 @@ groups:
         annotations:
           summary: A sink lags the recorder by more than 100,000 commands
           action: Check that the database is up and has free space. The sink catches up automatically.
+
+      - alert: ServiceMessagesRejected
+        expr: increase(seriatim_service_messages_rejected_total[5m]) > 0
+        labels: {severity: page}
+        annotations:
+          summary: Messages of the service {{ $labels.name }} were rejected, and reach no subscriber
+          action: Raise the rate limit of its session with `seriatim admin limits set`. The journal has the messages.
 
       - alert: ServiceDown
         expr: >-

@@ -38,7 +38,7 @@ def test_the_manual_lists_every_limit_with_its_value():
     limits: dict[str, int] = {}
     for name, value in re.findall(r"^pub const (\w+): \w+ = (.*);$", source, re.MULTILINE):
         limits[name] = int(eval(value.replace("/", "//"), {}, limits))
-    table = LIMITS_PAGE[LIMITS_PAGE.index("## Limits\n") : LIMITS_PAGE.index("## Logic versions")]
+    table = LIMITS_PAGE[LIMITS_PAGE.index("## Limits\n") : LIMITS_PAGE.index("## Tables")]
     rows = re.findall(r"^\| `(\w+)` \| ([\d,]+) \| .+ \| .+ \|$", table, re.MULTILINE)
     assert {name: int(value.replace(",", "")) for name, value in rows} == limits
     reasons = set(re.findall(r"`((?:Invalid|Unknown|TooMany)\w+|\w+Full)`", table))

@@ -1,7 +1,9 @@
 """Node metrics."""
 
+import re
 import struct
 from collections import Counter
+from pathlib import Path
 
 from seriatim.client import Client
 from seriatim.metrics.counters import Counts, counts
@@ -94,3 +96,19 @@ def test_the_listing_seq_follows_even_rejected_listing_commands_but_not_orders(v
         later = client.call(order(1))["seq"][0]
         wait_for(lambda later=later: counters(venue.aeron_dir)["checked seq"] >= later)
         assert counters(venue.aeron_dir)["listing seq"] == seq, kind
+
+
+def test_the_manual_lists_each_table_of_the_metrics_with_its_capacity(venue: SupervisedNode, client: Client):
+    client.call(order(1, price=1))
+    wait_for(
+        lambda: (
+            counts_by_label(venue, "table entries", "table")["orders"] == counters(venue.aeron_dir)["live orders"] > 0
+        )
+    )
+    page = (Path(__file__).parents[3] / "docs/reference/engine-limits.md").read_text()
+    listed = {
+        name: int(it.replace(",", "")) for name, it in re.findall(r"^\| `([a-z_]+)` \| ([\d,]+) \|", page, re.MULTILINE)
+    }
+    capacities = counts_by_label(venue, "table capacity", "table")
+    assert capacities.pop("idempotency_key_share") <= listed.pop("idempotency_key_share")  # it falls with each key
+    assert capacities == listed
