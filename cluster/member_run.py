@@ -160,7 +160,7 @@ class MemberRun(Closeable):
     ) -> None:
         """Accept the users in `config` and the `node_rules` of this revision. Wait up to the timeout.
 
-        This includes `listed_users_only` and `session_expiry_ns`. For another expiry, a leader then opens a new epoch.
+        This includes the options in the log. A leader opens a new epoch for any but `listed_users_only`.
         """
         native_config = self._resources.native_config | native_users(config, self._holders if salt else None, salt)
         self._native.replace_users(native_config, rules, _settings_digest(config), revision, timeout_ms)
@@ -288,6 +288,8 @@ def _settings_digest(config: NodeConfig) -> int:
         for user in config.users
     )
     settings = (config.key, config.retiring_key, users, config.listed_users_only, config.session_expiry_ns)
+    if config._has_key_limits:  # with the defaults, the digest equals that of release 0.4.0
+        settings += (config.idempotency_keys, config.idempotency_key_life_ns)
     return int.from_bytes(hashlib.sha256(repr(settings).encode()).digest()[:8])
 
 

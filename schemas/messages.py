@@ -980,7 +980,7 @@ class Origin(Message, schema=SCHEMA, template_id=18, block_length=32):
     next_in = Field(Optional(UINT64, null=18446744073709551615), at=0, id=10104)
     # a later command with this key gets this one's response and is not executed; zeros for none
     key = Field(Bytes(16), at=8, id=10105)
-    key_life = Field(INT64, at=24, id=10106)  # lifetime of the key
+    key_life = Field(INT64, at=24, id=10106)  # lifetime of the key; from logic version 9 on, 0 for the venue's default
 
     def __init__(self, *, next_in: int | None = None, key: bytes, key_life: int) -> None:
         self._build(next_in, key, key_life)
@@ -1229,7 +1229,7 @@ class CloseSession(Message, schema=SCHEMA, template_id=31, block_length=9):
         self._build(session, session_epoch, end)
 
 
-class OpenEpoch(Message, schema=SCHEMA, template_id=32, block_length=21):
+class OpenEpoch(Message, schema=SCHEMA, template_id=32, block_length=33):
     """Marks a start of the node and the beginning of a new epoch."""
 
     __slots__ = ()
@@ -1239,11 +1239,23 @@ class OpenEpoch(Message, schema=SCHEMA, template_id=32, block_length=21):
     durability = Field(Enumeration(Durability, UINT8), at=8, id=10009)
     first_session = Field(UINT32, at=9, id=10034)  # lowest session id that this epoch may assign
     session_expiry = Field(INT64, at=13, id=10035)  # a session expires after being detached this long; 0 for never
+    # capacity for idempotency keys, from logic version 9 on; null for the default
+    keys_max = Field(Optional(UINT32, null=4294967295), at=21, id=10750, since=8)
+    # lifetime of a key that states none; null for one day
+    default_key_life = Field(Optional(INT64, null=-9223372036854775808), at=25, id=10751, since=8)
 
     def __init__(
-        self, *, epoch: int, logic_version: int, durability: Durability, first_session: int, session_expiry: int
+        self,
+        *,
+        epoch: int,
+        logic_version: int,
+        durability: Durability,
+        first_session: int,
+        session_expiry: int,
+        keys_max: int | None = None,
+        default_key_life: int | None = None,
     ) -> None:
-        self._build(epoch, logic_version, durability, first_session, session_expiry)
+        self._build(epoch, logic_version, durability, first_session, session_expiry, keys_max, default_key_life)
 
 
 class Tick(Message, schema=SCHEMA, template_id=33, block_length=0):

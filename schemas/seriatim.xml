@@ -113,7 +113,7 @@
     <sbe:message name="Origin" id="18" description="Optional trailer after a command's fixed part: state that the venue stores for the sending gateway.">
         <field name="nextIn" id="10104" type="OptionalNumber" description="next sequence number that the gateway expects from its client; null for no change"/>
         <field name="key" id="10105" type="CommandKey" description="a later command with this key gets this one's response and is not executed; zeros for none"/>
-        <field name="keyLife" id="10106" type="DurationNs" description="lifetime of the key"/>
+        <field name="keyLife" id="10106" type="DurationNs" description="lifetime of the key; from logic version 9 on, 0 for the venue's default"/>
     </sbe:message>
     <sbe:message name="AccountName" id="185" sinceVersion="8" description="Extension of an order command or a transfer: its account is the one with this name.">
         <field name="nameDigest" id="10640" type="Sha256" description="of the name"/>
@@ -278,6 +278,8 @@
         <field name="durability" id="10009" type="Durability"/>
         <field name="firstSession" id="10034" type="SessionId" description="lowest session id that this epoch may assign"/>
         <field name="sessionExpiry" id="10035" type="DurationNs" description="a session expires after being detached this long; 0 for never"/>
+        <field name="keysMax" id="10750" type="OptionalCount" sinceVersion="8" description="capacity for idempotency keys, from logic version 9 on; null for the default"/>
+        <field name="defaultKeyLife" id="10751" type="OptionalDurationNs" sinceVersion="8" description="lifetime of a key that states none; null for one day"/>
     </sbe:message>
     <sbe:message name="Tick" id="33" description="Advances the engine's time without an order."/>
     <sbe:message name="Logoff" id="34" semanticType="5" description="A client's last command."/>

@@ -52,7 +52,7 @@ MONOTONIC = {
     *("requests", "messages in", "messages out", "subscribers let go"),
     *("peer messages rejected", "peer messages unsent", "leadership transfers"),
     *("blocks scrubbed", "scrub passes", "blocks repaired"),
-    *("reloads", "reloads refused", "service restarts"),
+    *("reloads", "reloads refused", "service restarts", "messages rejected"),
 }
 """Counters that only increase while their process runs."""
 NOT_EXPORTED = re.compile("hash$|checked")

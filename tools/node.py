@@ -8,7 +8,13 @@ from typing import Any
 
 import click
 
-from seriatim._common.limits import ORDERS_MAX
+from seriatim._common.limits import (
+    IDEMPOTENCY_KEYS_DEFAULT,
+    IDEMPOTENCY_KEYS_MAX,
+    IDEMPOTENCY_KEYS_MIN,
+    KEY_LIFE_S,
+    ORDERS_MAX,
+)
 from seriatim._common.spares import spare
 from seriatim.auth.users import read_credentials
 from seriatim.cluster.settings.differences import Difference, check_applied
@@ -101,6 +107,21 @@ POLL_S = 0.25
     "switch. 0 disables expiry.",
 )
 @option(
+    "--idempotency-keys",
+    type=Integer(IDEMPOTENCY_KEYS_MIN, IDEMPOTENCY_KEYS_MAX),
+    default=IDEMPOTENCY_KEYS_DEFAULT,
+    metavar="KEYS",
+    help="Capacity for idempotency keys, of which one user can take half. Each takes about 64 bytes while it lives.",
+)
+@option(
+    "--idempotency-key-life",
+    "key_life_s",
+    type=Integer(1, 10**9),
+    default=KEY_LIFE_S,
+    metavar="SECONDS",
+    help="Lifetime of an idempotency key whose sender states none, as over HTTP. Stored keys keep theirs.",
+)
+@option(
     "--tick-interval",
     "tick_interval_s",
     type=Number(TICK_INTERVAL_NS_MIN / 1e9, 86_400),
@@ -141,6 +162,7 @@ def command(
     users_file: Path | None,
     segment_mib: int,
     session_expiry_s: int,
+    key_life_s: int,
     tick_interval_s: float,
     time_jump_max_s: int | None,
     parent_exited: Callable[[], bool],
@@ -171,6 +193,7 @@ def command(
         **read_credentials(key_file, users_file),
         segment_bytes=segment_mib << 20,
         session_expiry_ns=session_expiry_s * 1_000_000_000,
+        idempotency_key_life_ns=key_life_s * 1_000_000_000,
         tick_interval_ns=round(tick_interval_s * 1e9),
         time_jump_max_ns=time_jump_max_s and time_jump_max_s * 1_000_000_000,
         **settings,

@@ -15,14 +15,14 @@ import click
 from seriatim._core.bus import PAYLOAD_BYTES_MAX
 from seriatim.client import Client
 from seriatim.client._operator_session import operator_client
-from seriatim.client._origin import KEY_LIFE_S, command_key
+from seriatim.client._origin import command_key
 from seriatim.client._publishing import encode_message, open_batch, publish_all
 from seriatim.config import ClientConfig
 from seriatim.errors import LogonRefused, NoAnswer, OutcomeUnknown, PublishIncomplete
 from seriatim.schemas import RefusalReason
 from seriatim.tools.options.connection import connection_config, connection_options
 from seriatim.tools.options.param_types import Number
-from seriatim.tools.options.shared import is_given, json_option, option
+from seriatim.tools.options.shared import json_option, option
 from seriatim.venue.runtime.signals import Terminated
 
 READ_BYTES = 1 << 20
@@ -39,7 +39,7 @@ TOO_LONG = f"exceeds the limit of {PAYLOAD_BYTES_MAX} bytes: split it, or publis
     "--key-life",
     "key_life_s",
     type=Number(0.001, 1e9),
-    default=KEY_LIFE_S,
+    show_default="the venue's",
     metavar="SECONDS",
     help="Time for which the venue remembers --key. Each message takes one key of the user's quota.",
 )
@@ -51,7 +51,7 @@ def command(
     payload: str | None,
     file: BinaryIO | None,
     key: str | None,
-    key_life_s: float,
+    key_life_s: float | None,
     as_json: bool,
     **connection: Any,
 ) -> None:
@@ -65,7 +65,7 @@ def command(
       tail -f app.log | seriatim publish logs
       seriatim publish limits --file limits.bin --key limits-17
     """
-    if key is None and is_given("key_life_s"):
+    if key is None and key_life_s is not None:
         raise click.UsageError("--key-life needs --key.")
     message = _single_payload(payload, file)
     try:
@@ -110,7 +110,7 @@ def _lines(stream: BufferedIOBase) -> Iterator[list[bytes]]:
 
 
 def _publish(
-    client: Client, topic: str, bursts: Iterable[list[bytes]], key: bytes | None, key_life_s: float
+    client: Client, topic: str, bursts: Iterable[list[bytes]], key: bytes | None, key_life_s: float | None
 ) -> tuple[int, int]:
     """Return the count and the last seq. Each burst is acknowledged before the next read, so a reject shows at once."""
     count = seq = 0

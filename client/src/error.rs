@@ -215,6 +215,8 @@ fn message_reject_text(reason: RejectReason) -> String {
             "the quota of idempotency keys is used up, and each message takes one; wait until some expire, and give \
              keys a shorter life"
         }
+        RejectReason::RateExceeded => "the session has exceeded its rate limit; wait, and send it again",
+        RejectReason::Killed => "the kill switch of the session or its user is engaged; an operator can release it",
         other => return snake_case(other),
     })
 }

@@ -149,6 +149,8 @@ def native_users(config: NodeConfig, holders: Holders | None = None, salt: str =
         ],
         "listed_users_only": config.listed_users_only,
         "session_expiry_ns": config.session_expiry_ns,
+        "idempotency_keys": config.idempotency_keys,
+        "idempotency_key_life_ns": config.idempotency_key_life_ns,
     }
 
 

@@ -8,9 +8,9 @@ from seriatim.errors import ConfigError
 from seriatim.journal import Meta
 from seriatim.schemas import AssignedKind
 
-RELOADABLE = {"key", "retiring_key", "users", "listed_users_only", "session_expiry_ns"}
-SINGLE_NODE_RELOADABLE = RELOADABLE - {"session_expiry_ns"}
-"""An epoch has one session expiry, and a single node opens an epoch only when it starts."""
+SINGLE_NODE_RELOADABLE = {"key", "retiring_key", "users", "listed_users_only"}
+RELOADABLE = SINGLE_NODE_RELOADABLE | {"session_expiry_ns", "idempotency_keys", "idempotency_key_life_ns"}
+"""The further settings hold for a whole epoch, and a single node opens one only when it starts."""
 APPLY_TIMEOUT_MS = 10_000
 """Time that a reload waits for the agent, which checks at least every 10 ms. A late reload still applies."""
 REASSIGNMENT_LOGIC_VERSION = 7

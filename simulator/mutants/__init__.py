@@ -252,8 +252,8 @@ MUTANTS = (
     _mutant(
         "execute a duplicate despite its idempotency key",
         "session/idempotency.rs",
-        "entry.ends_ns > now_ns)",
-        "entry.ends_ns > now_ns && !PLANTED)",
+        "self.tree.find(key, now_ns))",
+        "self.tree.find(key, now_ns)).filter(|_| !PLANTED)",
     ),
     _mutant(
         "let a session with a position expire",

@@ -20,7 +20,7 @@ use crate::timing::Timing;
 use client::config::{MEMBER_SILENCE_NS, NODE_SILENCE_NS};
 use messages::durability::Durability;
 use sequencer::replica::LogPosition;
-use sequencer::sequencer::SequencerConfig;
+use sequencer::sequencer::{KeyLimits, SequencerConfig};
 
 pub mod controlled;
 mod end;
@@ -95,7 +95,13 @@ impl WorldConfig {
         let logic_version = engine::LOGIC_VERSION;
         let tick_interval_ns =
             if let Timing::Production(timeouts) = self.timing { timeouts.tick_ns } else { TICK_INTERVAL_NS };
-        SequencerConfig { durability, tick_interval_ns, session_expiry_ns, logic_version }
+        SequencerConfig {
+            durability,
+            tick_interval_ns,
+            session_expiry_ns,
+            key_limits: KeyLimits::DEFAULT,
+            logic_version,
+        }
     }
 }
 

@@ -7,7 +7,16 @@ from numbers import Real
 from pathlib import Path
 from typing import Annotated, Any
 
-from seriatim._common.limits import CLIENT_TIMEOUT_S, NODE_SEGMENT_BYTES_MIN, ORDERS_MAX, SNAPSHOT_EVERY
+from seriatim._common.limits import (
+    CLIENT_TIMEOUT_S,
+    IDEMPOTENCY_KEYS_DEFAULT,
+    IDEMPOTENCY_KEYS_MAX,
+    IDEMPOTENCY_KEYS_MIN,
+    KEY_LIFE_S,
+    NODE_SEGMENT_BYTES_MIN,
+    ORDERS_MAX,
+    SNAPSHOT_EVERY,
+)
 from seriatim._common.pickles import loads_older_pickles
 from seriatim._common.validation import Range, check_types
 from seriatim.auth._tls import check_server_tls, resolve_ca
@@ -26,6 +35,7 @@ IPC = "aeron:ipc"
 CNC_FILE = "cnc.dat"
 """The command-and-control file that marks a media driver's directory."""
 
+KEY_LIMITS_LOGIC_VERSION = 9
 DURABILITIES = {"relaxed": 1, "fsync": 2}
 """Values of the schema's Durability that a single node supports."""
 
@@ -170,6 +180,9 @@ class NodeConfig:
         require_tls: Refuse UDP clients that do not encrypt.
         time_jump_max_ns: Refuse to start, with `TimeJump`, if the wall clock is further than this ahead of the log's
             last timestamp. None for no limit.
+        idempotency_keys: Capacity for idempotency keys, of which one user can take half. Each takes about 64 bytes
+            while it lives.
+        idempotency_key_life_ns: Lifetime of a key whose sender states none, as over HTTP.
     """
 
     journal: Path
@@ -199,6 +212,8 @@ class NodeConfig:
     tls_key: Path | None = None
     require_tls: bool = False
     time_jump_max_ns: Annotated[int, Range(1_000_000_000, hint="None for no limit")] | None = None
+    idempotency_keys: Annotated[int, Range(IDEMPOTENCY_KEYS_MIN, IDEMPOTENCY_KEYS_MAX)] = IDEMPOTENCY_KEYS_DEFAULT
+    idempotency_key_life_ns: Annotated[int, Range(1)] = KEY_LIFE_S * 1_000_000_000
 
     def __post_init__(self, key_file: Path | str | None) -> None:
         object.__setattr__(self, "key", resolve_key(self.key, key_file))
@@ -211,9 +226,19 @@ class NodeConfig:
         object.__setattr__(self, "retiring_key", strip_key(self.retiring_key))
         check_users(self.users, self.key, self.retiring_key)
         check_owned(self.users, self.logic_version)  # assigned accounts and groups need a recent logic version
+        if (self.logic_version or KEY_LIMITS_LOGIC_VERSION) < KEY_LIMITS_LOGIC_VERSION and self._has_key_limits:
+            raise ConfigError(
+                f"logic version {self.logic_version} has a fixed number and life of idempotency keys; omit "
+                f"--logic-version, or set it to at least {KEY_LIMITS_LOGIC_VERSION}"
+            )
         check_listening(self.ingress, self.key, self.listen_beyond_loopback)
         check_server_tls(self.tls_certificate, self.tls_key, self.require_tls)
         self.retention.check_journal(self.journal)
+
+    @property
+    def _has_key_limits(self) -> bool:
+        """True unless the number and the life of idempotency keys are the defaults."""
+        return (self.idempotency_keys, self.idempotency_key_life_ns) != (IDEMPOTENCY_KEYS_DEFAULT, KEY_LIFE_S * 10**9)
 
     @property
     def retention(self) -> RetentionPolicy:

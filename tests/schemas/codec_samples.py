@@ -152,6 +152,7 @@ SAMPLES: list[Message] = [
         durability=bus.Durability.RELAXED,
         first_session=16_385,
         session_expiry=86_400_000_000_000,
+        keys_max=1_000,
     ),
     bus.Tick(),
     bus.Logoff(),

@@ -271,7 +271,7 @@ impl Agent {
     fn read_inbox(&mut self, control: &Control) -> Result<usize, Error> {
         control.credentials.poll(|credentials| self.peers.set_credentials(credentials));
         let mut work = 0;
-        control.users.poll(|NewUsers { list, session_expiry_ns, rules, digest, revision }| {
+        control.users.poll(|NewUsers { list, session_expiry_ns, key_limits, rules, digest, revision }| {
             if let Some(node) = self.member.node_mut() {
                 node.sequencer.end_revoked_logons(&rules);
             }
@@ -280,7 +280,7 @@ impl Agent {
             }
             if let Some(revoked) = self.member.connections().map(|connections| connections.replace_users(list.users)) {
                 self.member.replace_users(list.listed, list.assigned, revoked.predicate());
-                self.member.set_session_options(list.listed_users_only, session_expiry_ns);
+                self.member.set_session_options(list.listed_users_only, session_expiry_ns, key_limits);
                 self.member.consensus.set_settings_digest(digest);
                 self.member.set_enforced_revision(revision);
                 work += 1;

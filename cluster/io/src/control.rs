@@ -13,6 +13,7 @@ use journal_io::RetainedBlocks;
 use sequencer::ingress::credentials::CredentialRules;
 use sequencer::node::addresses::MemberAddresses;
 use sequencer::replica::settings::{SettingChanges, Settings};
+use sequencer::sequencer::KeyLimits;
 use sequencer::session::users::UserName;
 use sequencer_io::mailbox::Mailbox;
 use sequencer_io::node::notices::Notices;
@@ -50,6 +51,8 @@ pub struct NewUsers {
     pub list: UserList,
     /// Time without a logon after which a session expires; 0 for never.
     pub session_expiry_ns: i64,
+    /// Number and default lifetime of idempotency keys.
+    pub key_limits: KeyLimits,
     /// The API keys and FIX clients to refuse.
     pub rules: CredentialRules,
     /// A digest of the settings that must be equal on all members.

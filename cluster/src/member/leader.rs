@@ -17,7 +17,7 @@ use sequencer::node::leadership::Leadership;
 use sequencer::node::responses::ResponseStreams;
 use sequencer::node::{Journal, Node, NodeObserver};
 use sequencer::replica::{Applied, LogPosition, Replica};
-use sequencer::sequencer::{CheckedCommand, Sequencer, SequencerConfig};
+use sequencer::sequencer::{CheckedCommand, KeyLimits, Sequencer, SequencerConfig};
 use sequencer::session::users::{Assignment, ListedUsers, UserName};
 
 /// Election timeouts between two transfers. No block is accepted during a transfer, so without this pause repeated
@@ -29,8 +29,8 @@ pub(super) struct Leader<A> {
     pub term: u64,
     /// The last block that was committed while this member led. Later commits may be of another leader's blocks.
     pub released: LogPosition,
-    /// The session expiry of the node's epoch. The replica has it only once the `OpenEpoch` is committed.
-    pub session_expiry_ns: i64,
+    /// The settings of the node's epoch. The replica has them only once the `OpenEpoch` is committed.
+    pub config: SequencerConfig,
     /// Set while the node drains for an operator's request.
     pub pending_action: Option<PendingAction>,
 }
@@ -51,8 +51,7 @@ impl<A: ResponseStreams> Member<A> {
         epoch.assigned.iter().for_each(|assigned| sequencer.assign(assigned));
         sequencer.list_users(&epoch.users, epoch.listed_users_only);
         let node = redirector.promote(sequencer);
-        let session_expiry_ns = config.session_expiry_ns;
-        self.role = Role::Leader(Box::new(Leader { node, term, released, session_expiry_ns, pending_action: None }));
+        self.role = Role::Leader(Box::new(Leader { node, term, released, config, pending_action: None }));
     }
 
     /// Replaces the users of this member's later epochs and, if it leads, of the current one. See
@@ -69,14 +68,15 @@ impl<A: ResponseStreams> Member<A> {
         (self.epoch_config.users, self.epoch_config.assigned) = (users, assigned);
     }
 
-    /// Replaces two options of this member's later epochs. A leader applies `listed_users_only` at once, and opens a
-    /// new epoch for another session expiry. Call it after [`Member::replace_users`].
-    pub fn set_session_options(&mut self, listed_users_only: bool, session_expiry_ns: i64) {
+    /// Replaces options of this member's later epochs. A leader applies `listed_users_only` at once, and opens a new
+    /// epoch if another has changed. Call it after [`Member::replace_users`].
+    pub fn set_session_options(&mut self, listed_users_only: bool, session_expiry_ns: i64, key_limits: KeyLimits) {
         if let Some(node) = self.node_mut() {
             node.sequencer.set_listed_users_only(listed_users_only);
         }
         self.epoch_config.listed_users_only = listed_users_only;
         self.epoch_config.sequencer.session_expiry_ns = session_expiry_ns;
+        self.epoch_config.sequencer.key_limits = key_limits;
     }
 
     /// Returns the logic version of an empty log: the highest supported by every member that has reported.

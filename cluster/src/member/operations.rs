@@ -104,12 +104,13 @@ impl<A: ResponseStreams> Member<A> {
         if status.is_healthy && self.consensus.is_caught_up(id) { Ok(status) } else { Err(Refusal::NotReady(id)) }
     }
 
-    /// Opens a new epoch if the log's time must step forward, or the session expiry has changed. Neither can happen
-    /// within an epoch.
+    /// Opens a new epoch if the log's time must step forward, or the session expiry or the limits of keys have changed.
+    /// None of that can happen within an epoch.
     pub(super) fn reopen_if_outdated(&mut self) {
         let Role::Leader(leader) = &self.role else { return };
-        let has_old_expiry = leader.session_expiry_ns != self.epoch_config.sequencer.session_expiry_ns;
-        if (has_old_expiry || self.consensus.clock.should_step()) && self.may_change() {
+        let (old, new) = (leader.config, self.epoch_config.sequencer);
+        let has_old_options = old.session_expiry_ns != new.session_expiry_ns || old.key_limits != new.key_limits;
+        if (has_old_options || self.consensus.clock.should_step()) && self.may_change() {
             self.drain_for(PendingAction::Reopen);
         }
     }

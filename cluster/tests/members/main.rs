@@ -27,7 +27,7 @@ use sequencer::log::end::LogEnd;
 use sequencer::node::ingress::{Ingress, PollAction};
 use sequencer::node::responses::{Connect, FlushState, ResponseStreams};
 use sequencer::replica::Replica;
-use sequencer::sequencer::SequencerConfig;
+use sequencer::sequencer::{KeyLimits, SequencerConfig};
 use sequencer::session::users::{User, UserName};
 use std::rc::Rc;
 
@@ -103,7 +103,13 @@ fn new_member(id: MemberId) -> Member<NoClients> {
         settings_digest: 0,
     };
     let (durability, tick_interval_ns, logic_version) = (Durability::Quorum, BLOCK_INTERVAL_NS, LOGIC_VERSION);
-    let sequencer = SequencerConfig { durability, tick_interval_ns, session_expiry_ns: 0, logic_version };
+    let sequencer = SequencerConfig {
+        durability,
+        tick_interval_ns,
+        session_expiry_ns: 0,
+        key_limits: KeyLimits::DEFAULT,
+        logic_version,
+    };
     let epoch = EpochConfig { sequencer, assigned: Vec::new(), users: Default::default(), listed_users_only: false };
     let (_, mut file) = Ring::create(WAL_BYTES, 7, HardState::default(), 0);
     file.resize(WAL_BYTES, 0);

@@ -2,6 +2,7 @@
 
 use super::*;
 use cluster::problem::Problem;
+use sequencer::sequencer::KeyLimits;
 
 /// Returns the two followers of a leader that has changed the settings and failed, and the new revision.
 fn survivors() -> (Cluster, u64) {
@@ -49,7 +50,7 @@ fn only_a_change_of_the_leaders_session_expiry_opens_an_epoch_and_only_one() {
     let term = cluster.members[0].0.consensus.term();
     for (index, expiry_ns, expected) in [(1, 5, (1, 0)), (0, 0, (1, 0)), (0, 7, (2, 7)), (0, 7, (2, 7)), (0, 0, (3, 0))]
     {
-        cluster.members[index].0.set_session_options(true, expiry_ns);
+        cluster.members[index].0.set_session_options(true, expiry_ns, KeyLimits::DEFAULT);
         assert_eq!(settled_epochs(&mut cluster), [expected; 3]);
     }
     assert_eq!(cluster.members[0].0.consensus.term(), term);
@@ -59,9 +60,18 @@ fn only_a_change_of_the_leaders_session_expiry_opens_an_epoch_and_only_one() {
 fn a_new_leader_opens_its_epoch_with_the_session_expiry_that_it_got_as_a_follower() {
     let (mut cluster, revision) = survivors();
     for (member, ..) in &mut cluster.members {
-        member.set_session_options(false, 7);
+        member.set_session_options(false, 7, KeyLimits::DEFAULT);
         member.set_enforced_revision(revision);
     }
     cluster.run_until(|member| member.node().is_some());
     assert_eq!(settled_epochs(&mut cluster), [(2, 7); 2]);
+}
+
+#[test]
+fn new_limits_of_keys_reach_every_member_with_one_epoch() {
+    let (mut cluster, limits) = (Cluster::serving(), KeyLimits { keys_max: 100, default_life_ns: 5 });
+    cluster.members.sort_by_key(|(member, ..)| member.node().is_none());
+    cluster.members[0].0.set_session_options(false, 0, limits);
+    assert_eq!(settled_epochs(&mut cluster), [(2, 0); 3]);
+    assert!(cluster.members.iter().all(|(member, ..)| member.replica().unwrap().keys().limits() == limits));
 }

@@ -14,7 +14,7 @@ use sequencer::limits::TIME_JUMP_NS_MAX;
 use sequencer::log::frame::{COMMAND_HEADER_BYTES, CommandFields, write_command_header};
 use sequencer::node::{Journal, Node};
 use sequencer::replica::Replica;
-use sequencer::sequencer::{Sequencer, SequencerConfig};
+use sequencer::sequencer::{KeyLimits, Sequencer, SequencerConfig};
 use sequencer::session::users::{ALL_ROLES, User};
 use simulator::actors::outbound::Outbound;
 use simulator::environment::random::Random;
@@ -29,6 +29,7 @@ const CONFIG: SequencerConfig = SequencerConfig {
     durability: Durability::Fsync,
     tick_interval_ns: i64::MAX / 4,
     session_expiry_ns: 0,
+    key_limits: KeyLimits::DEFAULT,
     logic_version: LOGIC_VERSION,
 };
 

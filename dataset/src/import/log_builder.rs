@@ -91,7 +91,7 @@ impl LogBuilder {
         self.node_command(|body| {
             message!(open_epoch_codec::OpenEpochEncoder, body, |open| {
                 open.epoch(FIRST).logic_version(LOGIC_VERSION).durability(Durability::Fsync);
-                open.first_session(BOOK_SESSION).session_expiry(0)
+                open.first_session(BOOK_SESSION).session_expiry(0).keys_max_opt(None).default_key_life_opt(None)
             })
         });
         for (session, name) in SESSIONS {

@@ -247,7 +247,8 @@ fn sessions() -> Vec<Vector> {
         }),
         vector!(open_epoch_codec::OpenEpoch, OpenEpochEncoder, OpenEpochDecoder, {
             epoch: 5, logic_version: 1, durability: Durability::Relaxed, first_session: 16_385,
-            session_expiry: 86_400_000_000_000_i64,
+            session_expiry: 86_400_000_000_000_i64, keys_max (keys_max_opt): Some(1_000_u32),
+            default_key_life (default_key_life_opt): None::<i64>,
         }),
         vector!(tick_codec::Tick, TickEncoder, TickDecoder, {}),
         vector!(logoff_codec::Logoff, LogoffEncoder, LogoffDecoder, {}),

@@ -7,7 +7,7 @@ pub use crate::SBE_SCHEMA_ID;
 pub use crate::SBE_SCHEMA_VERSION;
 pub use crate::SBE_SEMANTIC_VERSION;
 
-pub const SBE_BLOCK_LENGTH: u16 = 21;
+pub const SBE_BLOCK_LENGTH: u16 = 33;
 pub const SBE_TEMPLATE_ID: u16 = 32;
 
 pub mod encoder {
@@ -38,6 +38,14 @@ pub mod encoder {
         #[inline]
         fn set_limit(&mut self, limit: usize) {
             self.limit = limit;
+        }
+
+        /// Set all optional fields to their 'null' values.
+        #[inline]
+        fn nullify_optional_fields(&mut self) -> &mut Self {
+            self.keys_max_opt(None);
+            self.default_key_life_opt(None);
+            self
         }
     }
 
@@ -134,6 +142,76 @@ pub mod encoder {
         pub fn session_expiry(&mut self, value: i64) -> &mut Self {
             let offset = self.offset + 13;
             self.get_buf_mut().put_i64_at(offset, value);
+            self
+        }
+
+        /// primitive field 'keysMax'
+        /// - min value: 0
+        /// - max value: 4294967294
+        /// - null value: 0xffffffff_u32
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 21
+        /// - encodedLength: 4
+        /// - version: 8
+        #[inline]
+        pub fn keys_max(&mut self, value: u32) -> &mut Self {
+            let offset = self.offset + 21;
+            self.get_buf_mut().put_u32_at(offset, value);
+            self
+        }
+
+        /// optional primitive field 'keysMax'
+        /// - min value: 0
+        /// - max value: 4294967294
+        /// - null value: 0xffffffff_u32
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 21
+        /// - encodedLength: 4
+        /// - version: 8
+        /// Set to `None` to encode the field null value.
+        #[inline]
+        pub fn keys_max_opt(&mut self, value: Option<u32>) -> &mut Self {
+            match value {
+                Some(value) => self.keys_max(value),
+                None => self.keys_max(0xffffffff_u32),
+            };
+            self
+        }
+
+        /// primitive field 'defaultKeyLife'
+        /// - min value: -9223372036854775807
+        /// - max value: 9223372036854775807
+        /// - null value: -9223372036854775808_i64
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 25
+        /// - encodedLength: 8
+        /// - version: 8
+        #[inline]
+        pub fn default_key_life(&mut self, value: i64) -> &mut Self {
+            let offset = self.offset + 25;
+            self.get_buf_mut().put_i64_at(offset, value);
+            self
+        }
+
+        /// optional primitive field 'defaultKeyLife'
+        /// - min value: -9223372036854775807
+        /// - max value: 9223372036854775807
+        /// - null value: -9223372036854775808_i64
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 25
+        /// - encodedLength: 8
+        /// - version: 8
+        /// Set to `None` to encode the field null value.
+        #[inline]
+        pub fn default_key_life_opt(&mut self, value: Option<i64>) -> &mut Self {
+            match value {
+                Some(value) => self.default_key_life(value),
+                None => self.default_key_life(-9223372036854775808_i64),
+            };
             self
         }
     }
@@ -243,6 +321,36 @@ pub mod decoder {
         #[inline]
         pub fn session_expiry(&self) -> i64 {
             self.get_buf().get_i64_at(self.offset + 13)
+        }
+
+        /// primitive field - 'OPTIONAL' { null_value: '0xffffffff_u32' }
+        #[inline]
+        pub fn keys_max(&self) -> Option<u32> {
+            if self.acting_version() < 8 {
+                return None;
+            }
+
+            let value = self.get_buf().get_u32_at(self.offset + 21);
+            if value == 0xffffffff_u32 {
+                None
+            } else {
+                Some(value)
+            }
+        }
+
+        /// primitive field - 'OPTIONAL' { null_value: '-9223372036854775808_i64' }
+        #[inline]
+        pub fn default_key_life(&self) -> Option<i64> {
+            if self.acting_version() < 8 {
+                return None;
+            }
+
+            let value = self.get_buf().get_i64_at(self.offset + 25);
+            if value == -9223372036854775808_i64 {
+                None
+            } else {
+                Some(value)
+            }
         }
     }
 } // end decoder

@@ -214,6 +214,9 @@ impl Intake {
         {
             if *next_number >= overlay.next_number {
                 overlay.crcs.clear();
+                if overlay.connection == 0 {
+                    overlay.crcs.shrink_to_fit();
+                }
             } else {
                 overlay.crcs.drain(..next_number.saturating_sub(overlay.first_unexecuted()) as usize);
             }
@@ -285,14 +288,14 @@ impl Intake {
     pub fn detach(&mut self, connection: ConnectionId) -> Option<(u32, u32)> {
         let session = self.attached.take(connection)?;
         let overlay = self.overlays.get_mut(session)?;
-        overlay.connection = 0;
+        overlay.detach();
         Some((session, overlay.epoch))
     }
 
     /// Detaches one session from a connection that stays open. Returns false if this logon is not attached to it.
     pub fn leave(&mut self, connection: ConnectionId, session: u32, epoch: u32) -> bool {
         match self.overlays.get_mut(session) {
-            Some(overlay) if (overlay.connection, overlay.epoch) == (connection, epoch) => overlay.connection = 0,
+            Some(overlay) if (overlay.connection, overlay.epoch) == (connection, epoch) => overlay.detach(),
             _ => return false,
         }
         self.attached.transfer(session, connection, 0);
@@ -453,6 +456,12 @@ impl Overlay {
         let Session { epoch, instance, next_number, .. } = *session;
         let (name, closed) = (session.name.clone(), session.closed().collect());
         Self { holder: session.holder(), name, epoch, instance, next_number, closed, ..Self::default() }
+    }
+
+    /// Ends the logon, and frees the capacity that its bursts have needed.
+    fn detach(&mut self) {
+        self.connection = 0;
+        self.crcs.shrink_to_fit();
     }
 
     #[inline(always)]

@@ -2,9 +2,10 @@
 
 use crate::actors::origins::ORIGIN_BYTES;
 use engine::event::{Event, RejectReason};
+use engine::logic::KEY_LIFE_NS;
 use messages::boolean::Boolean;
 use messages::session_end::SessionEnd;
-use messages::{ReadBuf, logoff_codec, origin_codec, set_numbers_codec};
+use messages::{ReadBuf, logoff_codec, origin_codec, publish_codec, set_numbers_codec};
 use sequencer::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader, SequencedFrame};
 use sequencer::log::origin::CommandKey;
 use sequencer::replica::generation::FIRST_GENERATION;
@@ -79,9 +80,12 @@ impl IdempotencyChecker {
                 Some(_) => (false, is_reused),
                 None => (true, applied == Applied::Command && !is_reused),
             };
-        if is_first_use {
+        // A message that a limit has rejected leaves its key free.
+        let is_limited = matches!(events, [Event::Rejected(event)] if event.template == publish_codec::SBE_TEMPLATE_ID
+            && [RejectReason::RateExceeded, RejectReason::Killed, RejectReason::UserDisabled].contains(&event.reason));
+        if is_first_use && !is_limited {
             let outcome = Outcome::of(seq, frame.time_ns, 0, events);
-            let until_ns = frame.time_ns + origin.key_life();
+            let until_ns = frame.time_ns + if origin.key_life() == 0 { KEY_LIFE_NS } else { origin.key_life() };
             self.originals.insert(key, OriginalCommand { until_ns, body: body.to_vec(), outcome });
         }
         let original_seq = || self.originals.get(&key).map(|original| original.outcome.seq);

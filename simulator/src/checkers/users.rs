@@ -5,7 +5,7 @@ use crate::checkers::delivery::{open_session_name, open_session_user};
 use engine::command::{Command, Side, UserAction};
 use engine::event::Event;
 use engine::logic::PERSISTENT_SESSIONS;
-use engine::{LOGIC_VERSION, UserName};
+use engine::{CustomerStatus, LOGIC_VERSION, UserName};
 use messages::session_end::SessionEnd;
 use messages::set_user_status_codec;
 use sequencer::log::frame::SequencedFrame;
@@ -35,7 +35,7 @@ impl UserChecker {
                 self.named_sessions.extend((open_session_name(frame.command.body)[0] != 0).then_some(session));
             }
             Applied::SessionClosed { session, end: SessionEnd::Expired, .. } if is_persistent => {
-                self.check_expiry(session)?
+                self.check_expiry(session, replica)?
             }
             _ => {}
         }
@@ -66,7 +66,10 @@ impl UserChecker {
         self.owners.iter().filter(|(_, owner)| users.contains(*owner)).map(|(session, _)| *session)
     }
 
-    fn check_expiry(&self, session: u32) -> Result<(), String> {
+    fn check_expiry(&self, session: u32, replica: &Replica) -> Result<(), String> {
+        if replica.engine().customer_status(&self.owners[&session]) == Some(CustomerStatus::Closed) {
+            return Ok(());
+        }
         let has_position = self.positions.range((session, 0)..=(session, u32::MAX)).any(|(_, lots)| *lots != 0);
         if self.named_sessions.contains(&session) || has_position && !self.busted.contains(&session) {
             return Err(format!("session {session} has expired with a name or a position"));

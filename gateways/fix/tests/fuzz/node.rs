@@ -17,7 +17,7 @@ use sequencer::limits::COMMAND_BODY_BYTES_MAX;
 use sequencer::log::frame::{COMMAND_HEADER_BYTES, CommandFields, CommandFrame, SequencedFrame, write_command_header};
 use sequencer::replica::Replica;
 use sequencer::replica::recipients::for_each_recipient;
-use sequencer::sequencer::{Sequencer, SequencerConfig};
+use sequencer::sequencer::{KeyLimits, Sequencer, SequencerConfig};
 use sequencer::session::gateway_numbers::GatewayNumbers;
 use sequencer::session::table::Session;
 use std::collections::VecDeque;
@@ -45,8 +45,13 @@ thread_local! {
 impl InitialLog {
     fn new() -> Self {
         let (durability, logic_version) = (Durability::Fsync, engine::LOGIC_VERSION);
-        let config =
-            SequencerConfig { durability, tick_interval_ns: 1_000_000_000, session_expiry_ns: 0, logic_version };
+        let config = SequencerConfig {
+            durability,
+            tick_interval_ns: 1_000_000_000,
+            session_expiry_ns: 0,
+            key_limits: KeyLimits::DEFAULT,
+            logic_version,
+        };
         let mut sequencer = Sequencer::new(config, Replica::default(), START_NS);
         let mut log_on = || sequencer.open_session(Claim::default(), CONNECTION).expect("a new session");
         let (operator, client) = (log_on(), log_on());

@@ -17,7 +17,7 @@ use sequencer::ingress::intake::{Attached, Claim, Verdict};
 use sequencer::log::frame::{COMMAND_HEADER_BYTES, CommandFields, SequencedFrame, write_command_header};
 use sequencer::replica::recipients::for_each_recipient;
 use sequencer::replica::{Applied, Replica};
-use sequencer::sequencer::{FrameSink, Sequencer, SequencerConfig};
+use sequencer::sequencer::{FrameSink, KeyLimits, Sequencer, SequencerConfig};
 use sequencer::session::drop_copies::DropCopies;
 
 const CONNECTION: u32 = 1;
@@ -75,8 +75,13 @@ struct Node {
 impl Node {
     fn new() -> Self {
         let (durability, logic_version) = (Durability::Fsync, engine::LOGIC_VERSION);
-        let config =
-            SequencerConfig { durability, tick_interval_ns: 1_000_000_000, session_expiry_ns: 0, logic_version };
+        let config = SequencerConfig {
+            durability,
+            tick_interval_ns: 1_000_000_000,
+            session_expiry_ns: 0,
+            key_limits: KeyLimits::DEFAULT,
+            logic_version,
+        };
         let sequencer = Sequencer::new(config, Replica::default(), START_NS);
         Self { sequencer, log: Vec::new(), now_ns: START_NS, report_log: ReportLog::new(2) }
     }
