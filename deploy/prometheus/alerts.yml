@@ -96,12 +96,16 @@ groups:
           action: Restart `seriatim marketdata`; receivers recover their gaps.
 
       - alert: MarketDataBehind
-        expr: seriatim_node_persisted_seq - seriatim_publisher_public_seq > 100000
+        # The second case is a publisher that hangs, and so does not update its lag.
+        expr: >-
+          seriatim_publisher_feed_lag_seconds >= 2
+          or (seriatim_node_persisted_seq > seriatim_publisher_public_seq
+          and changes(seriatim_publisher_feed_lag_seconds[3m]) == 0)
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: Market data lags the node by more than 100,000 commands
-          action: Give the publisher a dedicated core; check with `top` what competes for it.
+          summary: Market data is more than two seconds old, and is not served as current
+          action: Check the publisher's disk and, in a cluster, its member; otherwise give it a dedicated core.
 
       - alert: GatewayDisconnected
         expr: (seriatim_fix_connected == 0 or seriatim_http_connected == 0) and on (job) seriatim_node_up == 1

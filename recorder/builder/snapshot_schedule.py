@@ -12,6 +12,7 @@ from pathlib import Path
 from threading import Lock
 
 from seriatim._common.closeable import Closeable
+from seriatim._common.heap import trim_heap
 from seriatim._common.limits import AdaptiveInterval
 from seriatim._core.follower import Agent, Capture
 from seriatim.errors import SnapshotRefused
@@ -120,6 +121,7 @@ class SnapshotSchedule(Closeable):
             return store_snapshot(self._folder, data, state, self._cluster_id, type(replica))
 
         self._pending_write = self._executor.submit(store)
+        self._executor.submit(trim_heap)  # the snapshot and the replica that verified it are garbage by then
 
     def _capture(self, replica: Replica, agent: Agent | None) -> Capture:
         with self._guest_lock:

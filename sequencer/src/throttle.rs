@@ -5,7 +5,6 @@
 //! session gets a [`message`] with the last command number that it may use, so its backlog stays in its own program, and
 //! its cancels need not queue behind it.
 
-pub mod limits;
 pub mod message;
 pub mod reader_pace;
 pub mod throttler;

@@ -30,6 +30,7 @@ HELP = {
         "connections": "Open client connections.",
         "connections cut": "Connections closed as slow consumers.",
         "sessions": "Sessions that have not ended.",
+        "throttled sessions": "Sessions that are slowed by back pressure, or for exceeding a rate limit.",
         "live orders": "Orders in the books.",
         "table entries": "Entries in use, by table.",
         "table capacity": "Entries at which a table takes no more.",
@@ -78,6 +79,7 @@ HELP = {
         "packets left out": "Market data packets dropped under back pressure.",
         "snapshot cycles": "Snapshot cycles published.",
         "requesters": "Receivers that have requested retransmissions.",
+        "feed lag ns": "Time since the feed last had all that the venue had committed. From 2 s on, books are stale.",
     },
     "standby": {
         "seq": "Last sequence number copied.",

@@ -11,14 +11,14 @@ use sequencer::client::FrameOutput;
 use sequencer::egress::long_frame::{LongFrame, PendingEvent};
 use sequencer::egress::{Egress, Outboxes};
 use sequencer::ingress::intake::ConnectionId;
+use sequencer::limits::THROTTLE_INTERVAL_NS;
 use sequencer::log::frame::{MessageHeader, aligned};
 use sequencer::node::ingress::{Ingress, PollAction};
 use sequencer::node::responses::{Connect, FlushState, ResponseStreams, greet};
 use sequencer::node::{Journal, Node};
 use sequencer::replica::Replica;
-use sequencer::sequencer::{Sequencer, SequencerConfig};
+use sequencer::sequencer::{KeyLimits, Sequencer, SequencerConfig};
 use sequencer::session::users::{User, UserName};
-use sequencer::throttle::limits::THROTTLE_INTERVAL_NS;
 use sequencer::throttle::reader_pace::{ReaderPace, Sample};
 use std::cell::RefCell;
 use std::collections::VecDeque;
@@ -252,7 +252,13 @@ impl Venue {
     /// Starts a venue that trades instrument 1. Its first link is the operator's.
     pub fn new(reads_per_ms: u64) -> (Self, Trader) {
         let (durability, logic_version) = (Durability::Fsync, engine::LOGIC_VERSION);
-        let config = SequencerConfig { durability, tick_interval_ns: SECOND_NS, session_expiry_ns: 0, logic_version };
+        let config = SequencerConfig {
+            durability,
+            tick_interval_ns: SECOND_NS,
+            session_expiry_ns: 0,
+            key_limits: KeyLimits::DEFAULT,
+            logic_version,
+        };
         let network = Network::default();
         let node = Node::new(Sequencer::new(config, Replica::default(), 0), Egress::new(network.clone(), durability));
         let pace = ReaderPace::new(Sample { time_ns: 0, reader_seq: 1, log_seq: 1 });

@@ -1,6 +1,6 @@
 //! The client's side of a [throttle](crate::throttle).
 
-use crate::throttle::limits::RESERVED_COMMANDS;
+use crate::limits::RESERVED_COMMANDS;
 use crate::throttle::message::{Priority, UNLIMITED};
 
 /// The command numbers that a session may use.

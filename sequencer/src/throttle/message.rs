@@ -42,7 +42,7 @@ impl Throttle {
 pub enum Priority {
     /// A new order, a replace or a message. It stops at the throttle's limit.
     Normal,
-    /// Any other command. It may use the [reserved numbers](super::limits::RESERVED_COMMANDS) after that limit.
+    /// Any other command. It may use the [reserved numbers](crate::limits::RESERVED_COMMANDS) after that limit.
     High,
 }
 

@@ -1,6 +1,6 @@
 //! Derives the rate at which a node may take commands from the progress of its readers.
 
-use super::limits::{BURST_COMMANDS, READER_FROZEN_NS, READER_LAG_NS_MAX, READER_LAG_NS_TARGET};
+use crate::limits::{BURST_COMMANDS, READER_FROZEN_NS, READER_LAG_NS_MAX, READER_LAG_NS_TARGET};
 use std::num::NonZeroU32;
 
 const SECOND_NS: i128 = 1_000_000_000;

@@ -4,15 +4,14 @@
 //! limit drain the other. It is throttled from when one is empty until both are full again. Its credit is the lower
 //! balance. A client that ignores the throttle is stopped by not reading its connection.
 
-use super::limits::{
-    BURST_COMMANDS, LIGHT_COMMANDS_PER_S, RATE_REJECTS_BURST, RATE_REJECTS_PER_S, RESERVED_COMMANDS,
-    THROTTLE_INTERVAL_NS, THROTTLE_PAUSE_NS_MAX,
-};
 use super::message::{Priority, Throttle, UNLIMITED};
 use super::reader_pace::IntakeLimit;
 use crate::collections::by_session::BySession;
 use crate::ingress::intake::ConnectionId;
-use crate::limits::SESSION_WINDOW;
+use crate::limits::{
+    BURST_COMMANDS, LIGHT_COMMANDS_PER_S, RATE_REJECTS_BURST, RATE_REJECTS_PER_S, RESERVED_COMMANDS, SESSION_WINDOW,
+    THROTTLE_INTERVAL_NS, THROTTLE_PAUSE_NS_MAX,
+};
 use crate::log::frame::CommandFrame;
 use crate::session::users::{self, UserName};
 use engine::event::{Event, RejectReason};

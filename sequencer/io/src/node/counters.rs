@@ -11,7 +11,7 @@ use std::sync::LazyLock;
 use std::sync::atomic::{AtomicI64, Ordering};
 
 /// Labels of the node-wide counters.
-const LABELS: [&str; 33] = [
+const LABELS: [&str; 34] = [
     "stamped seq",
     "released seq",
     "persisted seq",
@@ -45,6 +45,7 @@ const LABELS: [&str; 33] = [
     "orders changed",
     "trades",
     "listing seq",
+    "throttled sessions",
 ];
 
 /// The latency stages that involve the journal.
@@ -144,6 +145,7 @@ impl Counters {
             statistics.changed.0,
             statistics.trades.0,
             replica.listing_seq(),
+            node.throttler.throttled_sessions,
         ];
         write(&self.addresses, values.into_iter());
     }
@@ -164,7 +166,7 @@ impl Counters {
             "checked hash" => Some(hash),
             "checked sum" => Some(position.seq ^ hash),
             "wall clock ahead ns" => Some(wall_ahead_ns as u64),
-            "blocks waiting" | "intake stopped" => Some(0),
+            "blocks waiting" | "intake stopped" | "throttled sessions" => Some(0),
             _ => None,
         };
         for (slot, label) in LABELS.into_iter().enumerate() {

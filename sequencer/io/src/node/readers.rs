@@ -1,7 +1,7 @@
 //! Samples the recorders and publishers that have asked for back pressure. Each has an Aeron counter with its seq.
 
 use aeron_io::counters::Counters;
-use sequencer::throttle::limits::THROTTLE_INTERVAL_NS;
+use sequencer::limits::THROTTLE_INTERVAL_NS;
 use sequencer::throttle::reader_pace::{IntakeLimit, ReaderPace, Sample};
 use std::sync::atomic::Ordering::Relaxed;
 
