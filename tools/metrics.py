@@ -35,9 +35,9 @@ log = Log("seriatim.metrics")
 LISTEN = "127.0.0.1:9464"
 POLL_S = 0.5
 REQUEST_TIMEOUT_S = 10
+"""Time that an HTTP client has to send its request."""
 CONNECTIONS_MAX = 64
 """Each has a thread. Above this number, the address with the most loses its oldest."""
-"""Time that an HTTP client has to send its request."""
 STUCK_S = 10.0
 """Silence after which a node counts as stuck. A healthy node stamps at least a tick every second."""
 METRICS_PATHS = "", "/metrics"
