@@ -4,6 +4,7 @@ use super::*;
 use client::error::NOT_SENT;
 use client::event_queue::{Position, Reservation};
 use messages::outcome_kind::OutcomeKind;
+use sequencer::throttle::message::Priority;
 
 const CANCELLED: u8 = messages::cancelled_codec::SBE_TEMPLATE_ID as u8;
 const OUTCOME: u8 = messages::outcome_codec::SBE_TEMPLATE_ID as u8;
@@ -136,7 +137,7 @@ fn a_timeout_names_the_callers_command_and_close_still_reports_the_others() {
 #[test]
 fn an_outage_gives_each_call_its_own_command_or_says_that_it_was_not_sent() {
     let (mut script, wire) = Script::returning(0);
-    let (calls, unsent) = ([script.call(), script.call()], script.wait(Goal::Capacity(SLOT)));
+    let (calls, unsent) = ([script.call(), script.call()], script.wait(Goal::Capacity(SLOT, Priority::Normal)));
     wire.borrow_mut().is_abandoned = true;
     assert_eq!(script.check(unsent), Ok(false));
     script.now_ns += 31 * SECOND_NS;
