@@ -83,8 +83,8 @@ class CustomerVenue:
         """Return the commands that open and fund a customer, whose key is its name."""
         return [SetCustomerStatus(CustomerAction.OPEN, name), IssueKey(name, hash_of(name)), self.deposit(name)]
 
-    def request(self, key: str, path: str = "/balances", body: Any = None) -> Response:
-        headers = {"Authorization": f"Bearer {key}"}
+    def request(self, key: str, path: str = "/balances", body: Any = None, **headers: str) -> Response:
+        headers["Authorization"] = f"Bearer {key}"
         return HttpClient(self.ports[0]).request("POST" if body else "GET", path, body, who="", headers=headers)
 
 
