@@ -62,6 +62,7 @@ class CompanionPublisher:
                 if self._stopping.is_set():
                     return  # it was waiting for its member, or for another publisher's state
                 raise
+            stack.callback(self._poll)  # it may fail in the duty cycle in which it begins to serve
             self.publisher.catch_up(self._poll)
             self.publisher.run(self._poll)
 

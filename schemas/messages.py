@@ -3184,17 +3184,18 @@ class MemberAddresses(Message, schema=SCHEMA, template_id=153, block_length=32):
         self._build(cluster, sender, member, ingress, recorder, market_channel, market_requests)
 
 
-class Throttle(Message, schema=SCHEMA, template_id=154, block_length=12):
+class Throttle(Message, schema=SCHEMA, template_id=154, block_length=20):
     """Back pressure for one session, until the next Throttle or logon."""
 
     __slots__ = ()
 
     # the last number for a new order, a replace or a message; all ones for no limit
     limit = Field(UINT64, at=0, id=10710)
-    session = Field(UINT32, at=8, id=10002)  # Never reused; 0 is the sequencer itself.
+    reserve_limit = Field(UINT64, at=8, id=10712)  # the last number for any other command
+    session = Field(UINT32, at=16, id=10002)  # Never reused; 0 is the sequencer itself.
 
-    def __init__(self, *, limit: int, session: int) -> None:
-        self._build(limit, session)
+    def __init__(self, *, limit: int, reserve_limit: int, session: int) -> None:
+        self._build(limit, reserve_limit, session)
 
 
 class DefineAsset(Message, schema=SCHEMA, template_id=160, block_length=17):

@@ -198,6 +198,7 @@
     </sbe:message>
     <sbe:message name="Throttle" id="154" sinceVersion="8" description="Back pressure for one session, until the next Throttle or logon.">
         <field name="limit" id="10710" type="CommandNumber" description="the last number for a new order, a replace or a message; all ones for no limit"/>
+        <field name="reserveLimit" id="10712" type="CommandNumber" description="the last number for any other command"/>
         <field name="session" id="10002" type="SessionId"/>
     </sbe:message>
     <sbe:message name="Outcome" id="25" description="Outcome of a command that was resent or queried.">

@@ -156,7 +156,7 @@ def add_options(components: list[Component], venue: VenueFile, files: SettingsFi
 
 
 def add_back_pressure(components: list[Component], journal: Path, setting: bool | None) -> None:
-    """Have recorders and publishers ask for back pressure if `setting` is true, or if it is None and the venue is new."""
+    """Have recorders and publishers ask for back pressure as `setting` says; if it is None, in a new venue."""
     if _is_new_venue(journal) if setting is None else setting:
         for process in (component.supervised for component in components):
             if process.subcommand in ("recorder", "marketdata"):

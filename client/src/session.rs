@@ -226,6 +226,13 @@ impl<C: Connection> Session<C> {
         self.credit().is_some_and(|credit| credit.is_awaited() && !credit.is_renewed())
     }
 
+    /// Returns true if so many bytes are unread that its connection should wait. A throttled session reads on, because
+    /// its credit may follow any number of events.
+    #[inline]
+    pub(crate) fn has_read_ahead(&self, bytes: usize) -> bool {
+        self.is_logged_on() && self.inbox.len_bytes() >= bytes && !self.credit().is_some_and(Credit::is_limited)
+    }
+
     /// Returns the error for a command that cannot wait any longer for send capacity.
     pub fn capacity_error(&self) -> Error {
         match self.logon() {

@@ -124,13 +124,13 @@ pub const RELAXED_COMMIT_DELAY_NS: i64 = 3_000_000;
 /// Interval at which readers are sampled and throttled sessions get more credit.
 pub const THROTTLE_INTERVAL_NS: i64 = 10_000_000;
 
-/// Commands that any session may send at once without being throttled, such as a basket of orders.
+/// Commands that any sender may send at once without being throttled, such as a basket of orders.
 pub const BURST_COMMANDS: i64 = 4_096;
 
 /// Commands per second that any sender may sustain, however far the readers are behind.
 pub const LIGHT_COMMANDS_PER_S: i64 = 200;
 
-/// Command numbers beyond a throttle's limit that a session may use for cancels and administration.
+/// Command numbers beyond a throttle's limit that a sender's sessions may use for cancels and administration.
 pub const RESERVED_COMMANDS: u64 = 1_024;
 
 /// Rejects for the rate limit that a session may collect at once, and then per second, before it is throttled.

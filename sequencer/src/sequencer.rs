@@ -22,7 +22,7 @@ use crate::sequencer::last_tick::LastTick;
 use crate::sequencer::node_commands::{NODE_BODY_BYTES_MAX, NODE_COMMAND_BYTES_MAX};
 use crate::session::drop_copies::DropCopies;
 use crate::session::tenants::ClientTag;
-use crate::throttle::throttler::SessionLogon;
+use crate::throttle::logon::SessionLogon;
 use access::Access;
 use engine::event::Event;
 use engine::logic::{GATEWAYS, GENERATIONS, QUOTAS, TENANTS};

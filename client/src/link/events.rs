@@ -169,8 +169,8 @@ impl<T: Transport> Link<T> {
         ))
     }
 
-    /// Takes the session that has had events or new credit for the longest time. It becomes ready again when more arrives,
-    /// or if a poll leaves some events.
+    /// Takes the session that has had events or new credit for the longest time. It becomes ready again when more
+    /// arrives, or if a poll leaves some events.
     #[inline]
     pub fn take_ready(&mut self) -> Option<Slot> {
         let slot = self.first_ready()?;

@@ -1,12 +1,11 @@
 //! Reads the connection, and routes each frame to its session.
 
-use super::logons::LogonResponse;
+use super::logons::{KEY_PROOF_ID, LogonResponse};
 use super::{Link, PREFETCH_SESSIONS, Sessions, Slot};
 use crate::session::{Resend, State};
 use crate::transport::{Connection, Status, Transport};
 use messages::refusal_reason::RefusalReason;
 use sequencer::client::EGRESS_FRAME_BYTES_MIN;
-use sequencer::client::credit::Credit;
 use sequencer::client::egress_frames::{EgressFrame, Opened, frames, read_resend};
 use sequencer::node::leadership::Leadership;
 use sequencer::throttle::message::Throttle;
@@ -68,9 +67,7 @@ impl<T: Transport> Link<T> {
                         return fits.then(|| session.decode(message, now_ns)).is_some();
                     }
                     _ if matches!(session.state, State::Migrating { .. }) => return false,
-                    // Its credit may follow any number of unread events.
-                    _ if session.credit().is_some_and(Credit::is_limited) => {}
-                    _ if session.is_logged_on() && session.inbox.len_bytes() >= ahead_bytes => return false,
+                    _ if session.has_read_ahead(ahead_bytes) => return false,
                     _ => {}
                 }
             }
@@ -84,15 +81,14 @@ impl<T: Transport> Link<T> {
                     EgressFrame::CopyTo(session) => subscriber = Some(session),
                     EgressFrame::Session(session) => {
                         let addressed = subscriber.take().unwrap_or(session);
-                        let slot = sessions.sole_slot.or_else(|| sessions.route(addressed));
-                        sessions.deliver(slot, bytes, reader, now_ns);
+                        sessions.deliver(sessions.recipient(addressed), bytes, reader, now_ns);
                     }
                     EgressFrame::Refused { number, reason, expected, .. }
                         if sessions.requests.contains_key(&number) =>
                     {
                         responses.push(LogonResponse::Refused { number, reason, expected });
                     }
-                    EgressFrame::Refused { number: super::logons::KEY_PROOF_ID, reason, .. } => {
+                    EgressFrame::Refused { number: KEY_PROOF_ID, reason, .. } => {
                         sessions.key_denied_ns = (reason == RefusalReason::LogonDenied).then_some(now_ns);
                     }
                     EgressFrame::Refused { session, .. } => {
@@ -143,6 +139,12 @@ impl<C: Connection> Sessions<C> {
         session.resend = if has_copies { Resend::EventsAndCopies } else { Resend::Events };
         let id = session.claim.session;
         self.routes.replace(id, slot as u32 + 1);
+    }
+
+    /// Returns the slot that gets a session's events.
+    #[inline]
+    fn recipient(&self, session: u32) -> Option<Slot> {
+        self.sole_slot.or_else(|| self.route(session))
     }
 
     /// Applies a throttle at once, ahead of its session's unread frames.

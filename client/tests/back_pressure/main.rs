@@ -2,7 +2,7 @@
 
 mod venue;
 
-use client::config::{Claim, SECOND_NS};
+use client::config::{Claim, MS_NS, SECOND_NS};
 use client::wait::{Goal, Wait};
 use engine::message;
 use engine::rows::CommandRow;
@@ -181,6 +181,40 @@ fn a_sender_gets_one_share_however_many_sessions_it_has() {
 }
 
 #[test]
+fn many_slow_sessions_of_one_sender_are_throttled_too() {
+    for row in [order, cancel] {
+        let (mut venue, _) = Venue::new(READS_PER_MS);
+        let (light, link) = (venue.client(), venue.link(true));
+        let traders: [_; 300] = std::array::from_fn(|_| venue.log_on(link, "many"));
+        let programs = |venue: &mut Venue| {
+            let turn = (venue.now_ns / MS_NS) as usize % 6;
+            traders.iter().skip(turn).step_by(6).for_each(|trader| _ = send(venue, *trader, 1, row));
+            trade_lightly(venue, light);
+        };
+        venue.run(1_500, programs);
+        let rate: u64 = rates(&mut venue, traders, programs).iter().sum();
+        assert!((5_000..25_000).contains(&rate), "{rate}");
+    }
+}
+
+#[test]
+fn logging_on_again_gives_a_session_above_its_rate_limit_no_new_window() {
+    let (mut venue, operator) = Venue::new(1_000);
+    let mut trader = venue.client();
+    let session = venue.links[trader.0].session(trader.1).logon().unwrap().session;
+    venue.call(operator, &rate_limit(session, 100));
+    for instance in 1..=4 {
+        send(&mut venue, trader, 30_000, order);
+        venue.run(50, |_| {});
+        let link = venue.link(false);
+        trader = (link, venue.links[link].add_session(Claim { session, ..Claim::new(instance) }, None));
+        venue.links[link].log_on(trader.1, venue.now_ns).unwrap();
+        venue.run(2, |_| {});
+    }
+    assert!(venue.node.counts.commands < 75_000, "{}", venue.node.counts.commands);
+}
+
+#[test]
 fn an_older_client_gets_no_throttle_and_is_slowed_by_its_connection() {
     for is_shared in [false, true] {
         let (mut venue, _) = Venue::new(READS_PER_MS);
@@ -209,7 +243,7 @@ fn a_session_far_above_its_rate_limit_is_slowed_and_can_cancel_at_once() {
     assert_eq!(send(&mut venue, limited, 60_000, resting), 60_000);
     venue.run(100, flood(limited));
     venue.call(limited, &mass_cancel());
-    venue.run(900, |venue| _ = send(venue, limited, FLOOD_PER_MS, resting));
+    venue.run(1_900, |venue| _ = send(venue, limited, FLOOD_PER_MS, resting));
     let live_orders = |venue: &Venue| venue.node.sequencer.replica().engine().live_orders();
     let before = live_orders(&venue);
     let [rate] = rates(&mut venue, [limited], |venue| _ = send(venue, limited, FLOOD_PER_MS, resting));

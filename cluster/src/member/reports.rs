@@ -45,7 +45,7 @@ impl<A: ResponseStreams> Member<A> {
         }
     }
 
-    /// Sets the limit that this member's own readers need. A leader applies the one that a majority of the voters needs.
+    /// Sets the limit that this member's own readers need. A leader applies that of a majority of the voters.
     pub fn set_intake_limit(&mut self, limit: IntakeLimit, now: Now) {
         if std::mem::replace(&mut self.intake_limit, limit).is_none() && limit.is_some() {
             self.next_report_ns = now.steady_ns;

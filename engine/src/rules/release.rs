@@ -3,6 +3,7 @@
 
 use crate::engine::Engine;
 use crate::venue::risk::Scope;
+use std::collections::BTreeSet;
 
 impl Engine {
     /// Returns the sessions that have a risk entry, unordered.
@@ -17,13 +18,25 @@ impl Engine {
 
     /// Removes the limits, options and positions of an expired session, unless it has a live order.
     pub fn release_risk_entry(&mut self, session: u32) {
-        if !self.has_orders(session)
-            && let Some(entry) = self.risk.entries.remove_session(session)
-        {
+        if let Some(entry) = self.remove_risk_entry(session) {
             self.books.in_order().for_each(|book| self.risk.positions.clear(entry, book));
-            self.grace_periods.stop(session);
-            self.users.uncount_risk_entry(session);
         }
+    }
+
+    /// Like [`Engine::release_risk_entry`] for many sessions, with one pass over the positions.
+    pub fn release_risk_entries(&mut self, sessions: &[u32]) {
+        let entries: BTreeSet<_> = sessions.iter().filter_map(|session| self.remove_risk_entry(*session)).collect();
+        self.risk.positions.clear_all(|entry| entries.contains(&entry));
+    }
+
+    fn remove_risk_entry(&mut self, session: u32) -> Option<u32> {
+        if self.has_orders(session) {
+            return None;
+        }
+        let entry = self.risk.entries.remove_session(session)?;
+        self.grace_periods.stop(session);
+        self.users.uncount_risk_entry(session);
+        Some(entry)
     }
 
     /// Forgets the owner of an expired session that has no risk entry and no trade to bust. An owner's only session

@@ -1,10 +1,10 @@
 """History routes: closed orders and executions, from a recorder's event log."""
 
 import asyncio
-from collections import defaultdict
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
 from typing import Annotated
+from weakref import WeakValueDictionary
 
 from fastapi import APIRouter, Query, Request, Response
 
@@ -31,7 +31,7 @@ class HistoryRoutes:
     def __init__(self, auth: Authenticator, venue: VenueLink, reader: SessionReader) -> None:
         self._auth, self._venue, self._reader = auth, venue, reader
         self._threads = ThreadPoolExecutor(SEARCH_THREADS, "seriatim-history")
-        self._search_locks: defaultdict[Owner, asyncio.Lock] = defaultdict(asyncio.Lock)
+        self._search_locks: WeakValueDictionary[Owner, asyncio.Lock] = WeakValueDictionary()
         """One owner's searches run one at a time, so that they cannot occupy all threads."""
         self.router = router = APIRouter(tags=["history"])
         router.get("/history/orders", **documented(schema.OrderPage, problems=(404, 409)))(self.closed_orders)
@@ -61,7 +61,7 @@ class HistoryRoutes:
             limit=query.limit,
             is_newest_first=query.sort == "newest",
         )
-        async with self._search_locks[owner]:
+        async with self._search_locks.setdefault(owner, asyncio.Lock()):
             if request.state.has_hung_up():
                 raise venue_unreachable()
             view = await self._reader.read(owner)

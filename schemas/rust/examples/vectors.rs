@@ -15,7 +15,7 @@ use seriatim::{
     session_end::SessionEnd, side::Side, time_in_force::TimeInForce, trading_phase::TradingPhase,
 };
 
-const BYTES_MAX: usize = 256;
+const BYTES_MAX: usize = 512;
 const HEADER_BYTES: usize = seriatim::message_header_codec::ENCODED_LENGTH;
 const HASH: [u8; 32] = [
     1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 254,
@@ -219,7 +219,7 @@ fn sessions() -> Vec<Vector> {
         vector!(refused_codec::Refused, RefusedEncoder, RefusedDecoder, {
             number: 50, expected: 44, session: 9, reason: RefusalReason::Gap,
         }),
-        vector!(throttle_codec::Throttle, ThrottleEncoder, ThrottleDecoder, { limit: 4_140, session: 9, }),
+        vector!(throttle_codec::Throttle, ThrottleEncoder, ThrottleDecoder, { limit: 4_140, reserve_limit: 5_164, session: 9, }),
         vector!(outcome_codec::Outcome, OutcomeEncoder, OutcomeDecoder, {
             cl_ord_id: 11, order_id: 0, events: 1, kind: OutcomeKind::Rejected,
             reason (reason_opt): Some(RejectReason::BookFull as u8),

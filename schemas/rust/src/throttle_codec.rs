@@ -7,7 +7,7 @@ pub use crate::SBE_SCHEMA_ID;
 pub use crate::SBE_SCHEMA_VERSION;
 pub use crate::SBE_SEMANTIC_VERSION;
 
-pub const SBE_BLOCK_LENGTH: u16 = 12;
+pub const SBE_BLOCK_LENGTH: u16 = 20;
 pub const SBE_TEMPLATE_ID: u16 = 154;
 
 pub mod encoder {
@@ -81,18 +81,34 @@ pub mod encoder {
             self
         }
 
+        /// primitive field 'reserveLimit'
+        /// - min value: 0
+        /// - max value: -2
+        /// - null value: 0xffffffffffffffff_u64
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 8
+        /// - encodedLength: 8
+        /// - version: 0
+        #[inline]
+        pub fn reserve_limit(&mut self, value: u64) -> &mut Self {
+            let offset = self.offset + 8;
+            self.get_buf_mut().put_u64_at(offset, value);
+            self
+        }
+
         /// primitive field 'session'
         /// - min value: 0
         /// - max value: 4294967294
         /// - null value: 0xffffffff_u32
         /// - characterEncoding: null
         /// - semanticType: null
-        /// - encodedOffset: 8
+        /// - encodedOffset: 16
         /// - encodedLength: 4
         /// - version: 0
         #[inline]
         pub fn session(&mut self, value: u32) -> &mut Self {
-            let offset = self.offset + 8;
+            let offset = self.offset + 16;
             self.get_buf_mut().put_u32_at(offset, value);
             self
         }
@@ -183,8 +199,14 @@ pub mod decoder {
 
         /// primitive field - 'REQUIRED'
         #[inline]
+        pub fn reserve_limit(&self) -> u64 {
+            self.get_buf().get_u64_at(self.offset + 8)
+        }
+
+        /// primitive field - 'REQUIRED'
+        #[inline]
         pub fn session(&self) -> u32 {
-            self.get_buf().get_u32_at(self.offset + 8)
+            self.get_buf().get_u32_at(self.offset + 16)
         }
     }
 } // end decoder

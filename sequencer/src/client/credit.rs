@@ -6,8 +6,7 @@ use crate::throttle::message::{Priority, UNLIMITED};
 /// The command numbers that a session may use.
 pub struct Credit {
     limit: u64,
-    /// The last number that was used before the throttle arrived. The reserve begins no earlier.
-    sent_before: u64,
+    reserve_limit: u64,
     /// True if the program has tried to send beyond its credit, and has got no more since.
     is_awaited: bool,
     /// True if it has got more, and the program has not been woken for it.
@@ -16,7 +15,7 @@ pub struct Credit {
 
 impl Default for Credit {
     fn default() -> Self {
-        Self { limit: UNLIMITED, sent_before: 0, is_awaited: false, is_renewed: false }
+        Self { limit: UNLIMITED, reserve_limit: UNLIMITED, is_awaited: false, is_renewed: false }
     }
 }
 
@@ -31,17 +30,16 @@ impl Credit {
     pub(super) fn remaining(&self, priority: Priority, next_number: u64) -> u64 {
         let last = match priority {
             Priority::Normal => self.limit,
-            Priority::High => self.limit.max(self.sent_before).saturating_add(RESERVED_COMMANDS),
+            Priority::High => self.reserve_limit,
         };
         last.saturating_sub(next_number - 1)
     }
 
     #[cold]
-    pub(super) fn set_limit(&mut self, limit: u64, next_number: u64) {
-        if !self.is_limited() {
-            self.sent_before = next_number - 1;
-        }
-        self.limit = limit;
+    pub(super) fn set_limits(&mut self, limit: u64, reserve_limit: u64, next_number: u64) {
+        // The node cannot know how many commands were in transit when its first throttle arrived.
+        let granted = if self.is_limited() { self.reserve_limit } else { next_number - 1 + RESERVED_COMMANDS };
+        (self.limit, self.reserve_limit) = (limit, reserve_limit.max(granted));
         if self.remaining(Priority::High, next_number) > 0 {
             self.is_renewed |= self.is_awaited;
             self.is_awaited &= limit < next_number;

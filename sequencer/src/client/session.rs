@@ -162,7 +162,7 @@ impl ClientSession {
     /// Applies a `Throttle` for this session.
     pub fn on_throttle(&mut self, throttle: Throttle) {
         if throttle.session == self.id {
-            self.credit.set_limit(throttle.limit, self.next_number);
+            self.credit.set_limits(throttle.limit, throttle.reserve_limit, self.next_number);
         }
     }
 
@@ -193,7 +193,7 @@ impl ClientSession {
         }
         self.epoch = logon.epoch;
         self.window = logon.window;
-        self.credit.set_limit(UNLIMITED, self.next_number);
+        self.credit.set_limits(UNLIMITED, UNLIMITED, self.next_number);
         self.scheduled_resend = None;
         self.error = None;
         self.last_response_ns = None;

@@ -13,7 +13,7 @@ use crate::session::outcome::Outcome;
 use crate::session::table::{Session, Sessions};
 use crate::session::tenants::{ClientTag, QuotaHolder, Usage, tenant_name};
 use crate::session::users::{OPERATOR, User, UserName};
-use crate::throttle::throttler::{Sender, SessionLogon};
+use crate::throttle::logon::{Sender, SessionLogon};
 use messages::logoff_codec;
 use messages::refusal_reason::RefusalReason;
 use std::collections::{BTreeSet, VecDeque};
@@ -319,7 +319,13 @@ impl Intake {
             OPERATOR => Sender::Operator(connection),
             owner => Sender::Owner(owner),
         };
-        Some(SessionLogon { connection, epoch, sender, is_shared: self.attached.has_several(connection) })
+        let is_gateways = holder.tenant.is_some() || overlay.principals[0] != overlay.principals[1];
+        Some(SessionLogon {
+            connection,
+            epoch,
+            sender,
+            is_shared: is_gateways || self.attached.has_several(connection),
+        })
     }
 
     /// Records the credentials that use a session's logon.

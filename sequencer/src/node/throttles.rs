@@ -6,8 +6,9 @@ use super::streams::IngressStreams;
 use crate::egress::Outboxes;
 use crate::ingress::intake::ConnectionId;
 use crate::sequencer::Sequencer;
+use crate::throttle::logon::SessionLogon;
 use crate::throttle::message::{THROTTLE_BYTES, THROTTLE_SCHEMA_VERSION, Throttle};
-use crate::throttle::throttler::{Logons, SessionLogon};
+use crate::throttle::throttler::Logons;
 
 struct NodeLogons<'a, O> {
     sequencer: &'a Sequencer,

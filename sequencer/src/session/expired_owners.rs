@@ -45,7 +45,9 @@ impl ExpiredOwners {
     /// Begins to release the sessions that have expired under earlier logic versions.
     pub fn add_earlier(&mut self, engine: &mut Engine, sessions: &Sessions, now_ns: i64) {
         let known = engine.owned_sessions().chain(engine.limited_sessions());
-        for session in Vec::from_iter(known.filter(|id| sessions.has_expired(*id))) {
+        let expired = Vec::from_iter(known.filter(|id| sessions.has_expired(*id)));
+        engine.release_risk_entries(&expired);
+        for session in expired {
             self.add(engine, session, now_ns);
         }
     }

@@ -21,19 +21,23 @@ pub struct Throttle {
     pub session: u32,
     /// The last number that the session may use for a command of [`Priority::Normal`], or [`UNLIMITED`].
     pub limit: u64,
+    /// The same for a command of [`Priority::High`].
+    pub reserve_limit: u64,
 }
 
 impl Throttle {
     /// Encodes the message at the start of `buffer` and returns its length.
     pub fn write(&self, buffer: &mut [u8]) -> usize {
-        message!(throttle_codec::ThrottleEncoder, buffer, |throttle| throttle.limit(self.limit).session(self.session))
+        message!(throttle_codec::ThrottleEncoder, buffer, |throttle| {
+            throttle.limit(self.limit).reserve_limit(self.reserve_limit).session(self.session)
+        })
     }
 
     /// Decodes a frame of this template. Returns `None` if it is truncated.
     pub fn read(frame: &[u8]) -> Option<Self> {
         let buffer = ReadBuf::new(frame.get(..THROTTLE_BYTES)?);
         let fields = throttle_codec::ThrottleDecoder::default().wrap(buffer, MESSAGE_HEADER_BYTES, 0, 0);
-        Some(Self { session: fields.session(), limit: fields.limit() })
+        Some(Self { session: fields.session(), limit: fields.limit(), reserve_limit: fields.reserve_limit() })
     }
 }
 
@@ -42,7 +46,7 @@ impl Throttle {
 pub enum Priority {
     /// A new order, a replace or a message. It stops at the throttle's limit.
     Normal,
-    /// Any other command. It may use the [reserved numbers](crate::limits::RESERVED_COMMANDS) after that limit.
+    /// Any other command. It may use the reserved numbers after that limit.
     High,
 }
 

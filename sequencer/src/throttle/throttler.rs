@@ -1,51 +1,28 @@
 //! Decides which sessions are throttled, and how far each may send.
 //!
-//! A session has two token buckets: its commands drain one while the intake is limited, and its rejects for the rate
-//! limit drain the other. It is throttled from when one is empty until both are full again. Its credit is the lower
-//! balance. A client that ignores the throttle is stopped by not reading its connection.
+//! A session is throttled while its sender is heavy (see `shares`), or while it keeps exceeding its rate limit. For
+//! that it has a token bucket, which its rejects drain. A client that ignores the throttle is stopped by not reading
+//! its connection.
 
+use super::logon::{Sender, SessionLogon};
 use super::message::{Priority, Throttle, UNLIMITED};
 use super::reader_pace::IntakeLimit;
+use super::shares::{Allowance, COMMAND, Shares, Usage};
 use crate::collections::by_session::BySession;
 use crate::ingress::intake::ConnectionId;
 use crate::limits::{
-    BURST_COMMANDS, LIGHT_COMMANDS_PER_S, RATE_REJECTS_BURST, RATE_REJECTS_PER_S, RESERVED_COMMANDS, SESSION_WINDOW,
-    THROTTLE_INTERVAL_NS, THROTTLE_PAUSE_NS_MAX,
+    RATE_REJECTS_BURST, RATE_REJECTS_PER_S, SESSION_WINDOW, THROTTLE_INTERVAL_NS, THROTTLE_PAUSE_NS_MAX,
 };
 use crate::log::frame::CommandFrame;
-use crate::session::users::{self, UserName};
+use crate::session::users;
 use engine::event::{Event, RejectReason};
 use engine::logic::LOGIC_VERSION;
 use messages::roles::Roles;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-/// Balances are in millionths of a command, so that a rate per second times microseconds gives a balance.
-const COMMAND: i64 = 1_000_000;
-const RESERVE: i64 = RESERVED_COMMANDS as i64 * COMMAND;
-/// A bucket holds at least this long of its rate, so that a short pause of a heavy sender does not lift its throttle.
-const BUCKET_US: i64 = 200_000;
-
-/// The unit of fairness: throttled sessions with the same sender divide one share.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Sender {
-    /// A user or a gateway's tenant, on any number of connections.
-    Owner(UserName),
-    /// One connection of the operator.
-    Operator(ConnectionId),
-}
-
-/// The current logon of a session.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct SessionLogon {
-    /// Its connection.
-    pub connection: ConnectionId,
-    /// Its session epoch.
-    pub epoch: u32,
-    /// The sender that it counts for.
-    pub sender: Sender,
-    /// True if the connection carries other sessions too.
-    pub is_shared: bool,
-}
+const REJECTS_FULL: i64 = RATE_REJECTS_BURST * COMMAND;
+/// The largest debt of rejects: that of one second.
+const REJECTS_MIN: i64 = -RATE_REJECTS_PER_S * COMMAND;
 
 /// The throttler's access to the sessions.
 pub trait Logons {
@@ -55,41 +32,43 @@ pub trait Logons {
     fn send(&mut self, connection: ConnectionId, throttle: Throttle);
 }
 
-/// A session whose buckets are not both full.
+/// A session that has sent in this interval, is throttled, or has recent rejects.
 struct Account {
     session: u32,
     /// Its last executed command number.
     number: u64,
-    /// Balances of the two buckets. Below zero they are debts.
-    commands: i64,
+    usage: Usage,
+    /// Its logon at the last interval, and the sender of its last known one.
+    logon: Option<SessionLogon>,
+    sender: Option<Sender>,
+    /// Balance of its bucket of rejects.
     rejects: i64,
-    /// Commands charged since the last interval.
-    used: i64,
+    /// True from when that bucket is empty until it is full again.
+    exceeds_rate: bool,
     throttled: Option<Throttled>,
 }
 
 struct Throttled {
+    /// The last throttle, and the logon to which it was sent.
+    sent: Throttle,
     logon: SessionLogon,
-    /// The limit that was last sent over that logon.
-    sent: Option<u64>,
     /// Time at which the session last had credit.
     credit_ns: i64,
-    /// Commands beyond the limit and its reserve. A window of them may have been sent before the throttle arrived.
+    /// Commands beyond the throttle on this connection. A window of them may have been sent before it arrived.
     excess: u64,
+    /// True from such a command until the session has credit again.
+    has_overrun: bool,
+    /// True if its commands in transit must not enter the log at once: they would add to the readers' backlog, or it
+    /// has got a new window by logging on again.
+    is_strict: bool,
 }
 
-impl Account {
-    fn balance(&self) -> i64 {
-        self.commands.min(self.rejects)
-    }
-
-    /// Returns true if the session's connection is not to be read. That would delay other sessions on it, and keeps the
-    /// session's own cancels waiting, so it takes proof that the client ignores throttles. The exception is a client with
-    /// one session whose commands in transit would add to the readers' backlog.
-    fn blocks_connection(&self) -> Option<ConnectionId> {
-        let Throttled { logon, excess, .. } = self.throttled.as_ref()?;
-        let ignores_throttle = *excess > SESSION_WINDOW && self.balance() < -RESERVE;
-        (ignores_throttle || !logon.is_shared && self.commands < -RESERVE).then_some(logon.connection)
+impl Throttled {
+    /// Returns the session's connection if that is not to be read. This keeps the session's own cancels waiting, and
+    /// delays any other session there. So a shared connection takes proof that its client ignores throttles.
+    fn blocked_connection(&self) -> Option<ConnectionId> {
+        let is_enforced = self.excess > SESSION_WINDOW || self.is_strict && !self.logon.is_shared;
+        (self.has_overrun && is_enforced).then_some(self.logon.connection)
     }
 }
 
@@ -101,13 +80,10 @@ pub struct Throttler {
     accounts: Vec<Account>,
     /// Each session's index in `accounts` plus 1, or 0.
     indexes: BySession,
-    /// Number of throttled sessions per sender.
-    senders: BTreeMap<Sender, i64>,
+    shares: Shares,
     blocked: BTreeSet<ConnectionId>,
-    /// Capacity of each bucket of commands.
-    burst: i64,
     refilled_ns: i64,
-    /// True if a session has run out of credit and is not throttled yet.
+    /// True if a session has emptied a whole bucket, and must be throttled before the interval ends.
     has_new_debtor: bool,
     /// Number of throttled sessions.
     pub throttled_sessions: u64,
@@ -118,15 +94,15 @@ impl Throttler {
     #[inline(always)]
     pub fn on_executed(&mut self, command: &CommandFrame, events: &[Event]) {
         let is_rate_reject = matches!(events, [Event::Rejected(it)] if it.reason == RejectReason::RateExceeded);
-        if is_rate_reject || self.intake_limit.is_some() || self.is_active() {
+        if is_rate_reject || self.intake_limit.is_some() || !self.accounts.is_empty() {
             self.charge(command, events, is_rate_reject);
         }
     }
 
-    /// Returns true while any session has an account.
+    /// Returns true while any bucket is not full.
     #[inline(always)]
     pub fn is_active(&self) -> bool {
-        !self.accounts.is_empty()
+        !(self.accounts.is_empty() && self.shares.is_empty())
     }
 
     /// Returns one of the throttled sessions.
@@ -153,7 +129,8 @@ impl Throttler {
 
     #[inline(never)]
     fn charge(&mut self, command: &CommandFrame, events: &[Event], is_rate_reject: bool) {
-        let is_charged = self.intake_limit.is_some() && !is_free(command, events);
+        let is_free = is_free(command, events);
+        let is_charged = self.intake_limit.is_some() && !is_free;
         let index = match self.indexes.get(command.session) {
             _ if command.session == 0 => return,
             0 if is_charged || is_rate_reject => self.open_account(command.session),
@@ -162,23 +139,32 @@ impl Throttler {
         };
         let account = &mut self.accounts[index as usize - 1];
         account.number = account.number.max(command.number);
-        account.used += i64::from(is_charged);
-        account.commands -= COMMAND * i64::from(is_charged);
+        account.usage.commands += i64::from(is_charged);
         account.rejects -= COMMAND * i64::from(is_rate_reject);
-        let balance = account.balance();
-        match &mut account.throttled {
-            None => self.has_new_debtor |= balance < 0,
-            Some(throttled) if balance < -RESERVE => {
-                throttled.excess += 1;
-                self.blocked.extend(account.blocks_connection());
-            }
-            Some(_) => {}
+        let Some(throttled) = &mut account.throttled else {
+            self.has_new_debtor |= account.rejects < 0 || account.usage.commands > self.shares.burst_commands();
+            return;
+        };
+        let uses_reserve = command.number > throttled.sent.limit && Priority::of(command.template()) == Priority::High;
+        account.usage.reserved += i64::from(is_charged && uses_reserve);
+        if command.number > throttled.sent.reserve_limit && !is_free {
+            (throttled.excess, throttled.has_overrun) = (throttled.excess + 1, true);
+            self.blocked.extend(throttled.blocked_connection());
         }
     }
 
     fn open_account(&mut self, session: u32) -> u32 {
-        let (commands, rejects) = (self.burst.max(BURST_COMMANDS * COMMAND), RATE_REJECTS_BURST * COMMAND);
-        self.accounts.push(Account { session, number: 0, commands, rejects, used: 0, throttled: None });
+        let (number, usage, logon, sender, exceeds_rate, throttled) = Default::default();
+        self.accounts.push(Account {
+            session,
+            number,
+            usage,
+            logon,
+            sender,
+            rejects: REJECTS_FULL,
+            exceeds_rate,
+            throttled,
+        });
         let index = self.accounts.len() as u32;
         self.indexes.replace(session, index);
         index
@@ -200,81 +186,79 @@ impl Throttler {
     #[cold]
     fn refill(&mut self, now_ns: i64, logons: &mut impl Logons) {
         let elapsed_us = (now_ns - std::mem::replace(&mut self.refilled_ns, now_ns)).min(THROTTLE_PAUSE_NS_MAX) / 1_000;
-        let share = self.share_per_s(elapsed_us);
-        self.burst = (BURST_COMMANDS * COMMAND).max(share.unwrap_or(0) * BUCKET_US);
-        self.has_new_debtor = false;
+        for account in &mut self.accounts {
+            account.logon = logons.get(account.session);
+            account.sender = account.logon.map(|logon| logon.sender).or(account.sender);
+            let lacks_credit = account.throttled.as_ref().is_some_and(|it| it.sent.limit <= account.number);
+            let usage = std::mem::take(&mut account.usage);
+            if let Some(sender) =
+                account.sender.filter(|_| usage.commands > 0 || lacks_credit && account.logon.is_some())
+            {
+                self.shares.charge(sender, usage);
+            }
+            account.exceeds_rate |= account.rejects < 0;
+            account.rejects = (account.rejects.max(REJECTS_MIN) + RATE_REJECTS_PER_S * elapsed_us).min(REJECTS_FULL);
+            account.exceeds_rate &= account.rejects < REJECTS_FULL;
+        }
+        self.shares.refill(self.intake_limit, elapsed_us);
+        (self.has_new_debtor, self.throttled_sessions) = (false, 0);
         self.blocked.clear();
         for index in (0..self.accounts.len()).rev() {
             let account = &mut self.accounts[index];
-            let siblings = account.throttled.as_ref().map_or(1, |throttled| self.senders[&throttled.logon.sender]);
-            let commands = share.map_or(self.burst, |share| account.commands + share * elapsed_us / siblings);
-            account.commands = commands.min(self.burst);
-            account.rejects = (account.rejects + RATE_REJECTS_PER_S * elapsed_us).min(RATE_REJECTS_BURST * COMMAND);
-            account.used = 0;
-            if (account.commands, account.rejects) == (self.burst, RATE_REJECTS_BURST * COMMAND) {
-                self.close_account(index, logons);
-            } else if account.throttled.is_some() || account.balance() < 0 {
-                self.grant(index, now_ns, logons);
+            if let Some(logon) = account.logon {
+                account.update_throttle(logon, self.shares.allowance(logon.sender), now_ns, logons);
+                self.blocked.extend(account.throttled.as_ref().and_then(Throttled::blocked_connection));
+                self.throttled_sessions += u64::from(account.throttled.is_some());
+            }
+            // Logging off erases nothing, or a client could get a new window with each logon.
+            let is_heavy = account.sender.is_some_and(|sender| self.shares.allowance(sender).commands.is_some());
+            if account.rejects == REJECTS_FULL && !is_heavy {
+                self.close_account(index);
             }
         }
+        self.shares.reset_usage();
     }
 
-    /// Returns the rate for each sender: what the unthrottled sessions leave of the limit, divided by the throttled
-    /// senders. If they leave too little, the heaviest of them run out of credit in turn.
-    fn share_per_s(&self, elapsed_us: i64) -> Option<i64> {
-        let limit = i64::from(self.intake_limit?.get());
-        let is_light = |account: &&Account| account.throttled.is_none() && account.balance() >= 0;
-        let used: i64 = self.accounts.iter().filter(is_light).map(|account| account.used).sum();
-        let light_per_s = used * COMMAND / elapsed_us.max(THROTTLE_INTERVAL_NS / 1_000);
-        Some(((limit - light_per_s) / (self.senders.len() as i64).max(1)).max(LIGHT_COMMANDS_PER_S))
-    }
-
-    /// Throttles a session, or moves its limit.
-    fn grant(&mut self, index: usize, now_ns: i64, logons: &mut impl Logons) {
-        let session = self.accounts[index].session;
-        let Some(logon) = logons.get(session) else { return self.close_account(index, logons) };
-        let earlier = self.unthrottle(index);
-        let (credit_ns, excess) = earlier.as_ref().map_or((now_ns, 0), |it| (it.credit_ns, it.excess));
-        let sent = earlier.filter(|earlier| earlier.logon == logon).and_then(|earlier| earlier.sent);
-        let account = &mut self.accounts[index];
-        if now_ns - credit_ns >= THROTTLE_PAUSE_NS_MAX {
-            (account.commands, account.rejects) = (account.commands.max(COMMAND), account.rejects.max(COMMAND));
-        }
-        let credit = account.balance().div_euclid(COMMAND);
-        let limit = account.number.saturating_add_signed(credit);
-        if sent != Some(limit) {
-            logons.send(logon.connection, Throttle { session, limit });
-        }
-        let credit_ns = if credit > 0 { now_ns } else { credit_ns };
-        account.throttled = Some(Throttled { logon, sent: Some(limit), credit_ns, excess });
-        self.blocked.extend(account.blocks_connection());
-        *self.senders.entry(logon.sender).or_default() += 1;
-        self.throttled_sessions += 1;
-    }
-
-    /// Takes a session's throttle, and stops counting it.
-    fn unthrottle(&mut self, index: usize) -> Option<Throttled> {
-        let throttled = self.accounts[index].throttled.take()?;
-        self.throttled_sessions -= 1;
-        match self.senders.get_mut(&throttled.logon.sender) {
-            Some(count @ 2..) => *count -= 1,
-            _ => _ = self.senders.remove(&throttled.logon.sender),
-        }
-        Some(throttled)
-    }
-
-    fn close_account(&mut self, index: usize, logons: &mut impl Logons) {
-        let session = self.accounts[index].session;
-        if self.unthrottle(index).is_some()
-            && let Some(logon) = logons.get(session)
-        {
-            logons.send(logon.connection, Throttle { session, limit: UNLIMITED });
-        }
-        self.accounts.swap_remove(index);
+    fn close_account(&mut self, index: usize) {
+        let session = self.accounts.swap_remove(index).session;
         self.indexes.replace(session, 0);
         if let Some(moved) = self.accounts.get(index) {
             self.indexes.replace(moved.session, index as u32 + 1);
         }
+    }
+}
+
+impl Account {
+    /// Sets, moves or lifts the session's throttle.
+    fn update_throttle(&mut self, logon: SessionLogon, allowance: Allowance, now_ns: i64, logons: &mut impl Logons) {
+        let (session, earlier) = (self.session, self.throttled.take());
+        let rejects = self.exceeds_rate.then_some((self.rejects / COMMAND).max(0));
+        let Some(credit) = allowance.commands.into_iter().chain(rejects).min() else {
+            if earlier.is_some() {
+                logons.send(logon.connection, Throttle { session, limit: UNLIMITED, reserve_limit: UNLIMITED });
+            }
+            return;
+        };
+        let credit_ns = earlier.as_ref().map_or(now_ns, |earlier| earlier.credit_ns);
+        let credit = credit.max((now_ns - credit_ns >= THROTTLE_PAUSE_NS_MAX).into()) as u64;
+        let is_same_logon = |it: &&Throttled| (it.logon.connection, it.logon.epoch) == (logon.connection, logon.epoch);
+        let current = earlier.as_ref().filter(is_same_logon);
+        // Numbers that were granted stay so: their commands may be in transit.
+        let limit = (self.number + credit).max(current.map_or(0, |it| it.sent.limit));
+        let reserve_limit = (limit + allowance.reserved as u64).max(current.map_or(0, |it| it.sent.reserve_limit));
+        let sent = Throttle { session, limit, reserve_limit };
+        if current.is_none_or(|it| it.sent != sent) {
+            logons.send(logon.connection, sent);
+        }
+        let is_same_connection = |it: &&Throttled| it.logon.connection == logon.connection;
+        self.throttled = Some(Throttled {
+            sent,
+            logon,
+            credit_ns: if credit > 0 { now_ns } else { credit_ns },
+            excess: earlier.as_ref().filter(is_same_connection).map_or(0, |it| it.excess),
+            has_overrun: credit == 0 && current.is_some_and(|it| it.has_overrun),
+            is_strict: allowance.commands.is_some() || earlier.is_some() && current.is_none_or(|it| it.is_strict),
+        });
     }
 }
 

@@ -11,7 +11,7 @@ const LATENCY_NS: (i64, i64) = (5_000, 150_000);
 const MESSAGES_PER_POLL: usize = 96;
 
 /// The longest message that passes a small MTU: a status report or an empty block, but no block with a command.
-const SMALL_MTU_BYTES: usize = 256;
+const SMALL_MTU_BYTES: usize = cluster::wire::STATUS_BYTES;
 
 /// Returns the index of a member's machine. A machine's first member has id `index + 1`; each replacement's id is
 /// higher by a multiple of the number of machines.

@@ -25,8 +25,10 @@ def saved(written: Written) -> Iterator[bytes]:
 
 
 def with_sessions(saved: bytes, sessions: bytes, copies: bytes) -> bytes:
-    """The snapshot with its sessions replaced."""
-    sections = {**sections_of(saved), "SESS": pack("I", 1) + sessions, "COPY": copies}
+    """The snapshot with its sessions replaced, and session 8 expired."""
+    old = sections_of(saved)
+    sections = {"PLAC": old["PLAC"], "SESS": pack("I", 1) + sessions, "EXPI": pack("III", 1, 8, 8), "COPY": copies}
+    sections |= {name: payload for name, payload in old.items() if name not in sections}
     packed = b"".join(
         pack("4sIQ", name.encode(), crc32c(payload), len(payload)) + payload for name, payload in sections.items()
     )
@@ -37,11 +39,10 @@ def session(
     number: int, user: bytes, roles: int, state: str, *, kept: int = 0, closed: int = 0, name: bytes = b""
 ) -> bytes:
     """Encode a session with `kept` stored outcomes and `closed` command numbers that were closed before their use.
-    `state` is "on" (logged on), "off" (not logged on) or "over" (expired).
+    `state` is "on" (logged on) or "off".
     """
-    last_event = 0 if state == "over" else number
-    head = pack(SESSION, number, user, roles, 1, 9, state == "on", state == "over", kept + 2)
-    head += pack(NUMBERS + "B", last_event, 1, 1, len(name)) + name
+    head = pack(SESSION, number, user, roles, 1, 9, state == "on", False, kept + 2)
+    head += pack(NUMBERS + "B", number, 1, 1, len(name)) + name
     head += pack("B16sQ", 0, b"", 0) + pack(SINCE, 5 * (state == "off"))  # no tenant, tag or position
     ahead = b"".join(pack("Q", kept + 4 + index) + OUTCOME for index in range(closed))
     return head + pack("I", kept) + OUTCOME * kept + pack("I", closed) + ahead
@@ -52,7 +53,6 @@ def test_reading_sessions_skips_their_outcomes_and_closed_numbers(saved: bytes):
     sessions = (
         session(3, b"", 1, "on", kept=2, closed=3),
         session(5, b"", 255, "off", kept=1, name="Zürich".encode()),
-        session(8, b"control", 6, "over"),
         session(9, b"", 1, "off", closed=1),
     )
     forged = with_sessions(saved, b"".join(sessions), pack("IIII", 5, 3, 5, 9))

@@ -70,6 +70,11 @@ impl Positions {
         }
     }
 
+    /// Empties all holdings of the entries that match.
+    pub fn clear_all(&mut self, matches: impl Fn(u32) -> bool) {
+        self.holdings.iter_mut().filter(|(entry, ..)| matches(*entry)).for_each(|it| it.2 = Holding::default());
+    }
+
     /// Adds `lots`, which may be negative, to the open quantity of a side.
     #[inline]
     pub fn add_open(&mut self, entry: u32, book: u32, side: Side, lots: i64) {
