@@ -45,6 +45,6 @@ class JournalProbe:
         """A member marks its journal once it has what the leader had committed at the time of the previous mark."""
         modified_ns = (self._journal / IN_SYNC_NAME).stat().st_mtime_ns
         if self._mark is None or modified_ns != self._mark[0]:
-            mark = modified_ns, now_ns - max(0, time.time_ns() - modified_ns)
-            self._output.set_in_sync_until((self._mark or mark)[1] + MEMBER_ALLOWANCE_NS)
-            self._mark = mark
+            if self._mark is not None:
+                self._output.set_in_sync_until(self._mark[1] + MEMBER_ALLOWANCE_NS)
+            self._mark = modified_ns, now_ns - max(0, time.time_ns() - modified_ns)

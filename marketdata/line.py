@@ -109,8 +109,9 @@ class Line:
         """Replace the subscriptions that were evicted. May block."""
         with suppress(RegistrationError):  # as while this host has no route; it then remains evicted
             if self._messages.closed:
-                self._messages = self._subscribe(MARKET_STREAM)
-                self.reader.set_messages(self._messages._poller_address)
+                messages = self._subscribe(MARKET_STREAM)
+                self.reader.set_messages(messages._poller_address)
+                self._messages = messages  # last: the old one owns the poller that the reader had
             if self._snapshots is not None and self._snapshots.closed:
                 self.leave_snapshots()
                 self.join_snapshots()

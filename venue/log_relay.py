@@ -1,15 +1,15 @@
 """Repeats a component's log in that of `seriatim up`, within limits, and without ever holding up the component."""
 
 import json
-import select
 import threading
 import time
+from collections.abc import Callable
 from dataclasses import dataclass
+from functools import partial
 from math import inf
 from typing import Any
 
 from seriatim._common.log import Log
-from seriatim.venue.runtime.log_file import STDERR
 
 log = Log("seriatim.up")
 
@@ -20,13 +20,30 @@ TEXT_MAX = 4_000
 PLAIN_FACTOR = 5
 """Lines that are not events, such as those of a traceback, get this multiple of an event's limit."""
 SUMMARY_INTERVAL_S = 60.0
-WRITE_TIMEOUT_MS = 500
+WRITE_TIMEOUT_S = 0.5
 """Time for which standard error may be full, as after Ctrl-S, before lines are left out."""
 ERROR_PREFIX = "seriatim: "
 PLAIN, OTHER = "plain", "other"
 
-_lock = threading.Lock()
-"""Keeps two components from writing on the strength of one check for space."""
+
+class _Writer:
+    """Writes one line at a time in a thread of its own, because a write may block for ever."""
+
+    def __init__(self) -> None:
+        self._thread: threading.Thread | None = None
+
+    def write(self, emit: Callable[[], object]) -> bool:
+        """Call `emit`, and wait briefly for it. Return False instead if an earlier call is still blocked."""
+        if self._thread is not None and self._thread.is_alive():
+            return False
+        self._thread = threading.Thread(target=emit, name="seriatim-log", daemon=True)
+        self._thread.start()
+        self._thread.join(WRITE_TIMEOUT_S)
+        return True
+
+
+_writer, _lock = _Writer(), threading.Lock()
+"""The lock guards the writer and all limits."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,7 +105,7 @@ class LogRelay:
     def __init__(self, component: str, *, prints: bool = False) -> None:
         self._component, self._is_whole, self._prints = component, False, prints
         self._limit = FloodLimit(WARNINGS)
-        self._is_blocked = self._is_in_final_error = False
+        self._is_in_final_error = False
         self._left_out, self._last_left_out, self._summary_at = 0, "", 0.0
 
     def show_all(self) -> None:
@@ -127,12 +144,7 @@ class LogRelay:
 
     def _show(self, level: str, event: str, details: dict[str, Any]) -> bool:
         """Log an event. Return False instead of blocking: the component's pipe would fill, and stop its threads."""
-        stderr = select.poll()
-        stderr.register(STDERR, select.POLLOUT)
-        self._is_blocked = not stderr.poll(0 if self._is_blocked else WRITE_TIMEOUT_MS)
-        if not self._is_blocked:
-            getattr(log, level)(event, **details | {"component": self._component})
-        return not self._is_blocked
+        return _writer.write(partial(getattr(log, level), event, **details | {"component": self._component}))
 
 
 def _parse(line: str) -> tuple[str, str, dict[str, Any]] | None:

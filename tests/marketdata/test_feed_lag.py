@@ -145,6 +145,13 @@ def test_a_member_that_trails_its_cluster_lags_although_its_journal_is_published
     feed.run_until(lambda: mark_in_sync(feed.journal) or feed.receiver.is_current)
 
 
+def test_the_first_mark_of_a_member_proves_nothing(feed: Feed):
+    publisher = feed.publishers[0]
+    mark_in_sync(feed.journal)
+    JournalProbe(feed.journal, publisher._output, is_member=True).poll(is_on_ring=False)
+    assert publisher._output.lag_ns >= LAG_MAX_S * 1e9
+
+
 def test_heartbeats_that_waited_for_a_paused_receiver_do_not_make_it_current(feed: Feed):
     feed.outlast_the_limit()
     publisher, sent_until = feed.publishers[0], time.monotonic() + 0.5

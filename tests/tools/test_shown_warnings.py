@@ -22,12 +22,13 @@ from seriatim.tools.output.logs import set_up_logs
 from seriatim.venue.components import Component
 from seriatim.venue.supervisor.process import SupervisedProcess
 set_up_logs(True)
-FLOOD = "import sys\\nfor number in range(2_000): print(number, 'x' * 500, file=sys.stderr)"
+FLOOD = "import sys\\nfor number in range(2_000): print(number, 'é' * 2_000, file=sys.stderr)"
 component = Component("fix", SupervisedProcess(["gateway"], program=["-c", FLOOD]), "")
 component.supervised.spawn()
 print(component.supervised.exit_reason(), flush=True)
 input()
-component.poll()
+while component._relay._left_out:
+    component._relay.poll()
 """
 
 
