@@ -3190,12 +3190,12 @@ class Throttle(Message, schema=SCHEMA, template_id=154, block_length=20):
     __slots__ = ()
 
     # the last number for a new order, a replace or a message; all ones for no limit
-    limit = Field(UINT64, at=0, id=10710)
+    order_limit = Field(UINT64, at=0, id=10710)
     reserve_limit = Field(UINT64, at=8, id=10712)  # the last number for any other command
     session = Field(UINT32, at=16, id=10002)  # Never reused; 0 is the sequencer itself.
 
-    def __init__(self, *, limit: int, reserve_limit: int, session: int) -> None:
-        self._build(limit, reserve_limit, session)
+    def __init__(self, *, order_limit: int, reserve_limit: int, session: int) -> None:
+        self._build(order_limit, reserve_limit, session)
 
 
 class DefineAsset(Message, schema=SCHEMA, template_id=160, block_length=17):

@@ -197,7 +197,7 @@
         <field name="reason" id="10025" type="RefusalReason"/>
     </sbe:message>
     <sbe:message name="Throttle" id="154" sinceVersion="8" description="Back pressure for one session, until the next Throttle or logon.">
-        <field name="limit" id="10710" type="CommandNumber" description="the last number for a new order, a replace or a message; all ones for no limit"/>
+        <field name="orderLimit" id="10710" type="CommandNumber" description="the last number for a new order, a replace or a message; all ones for no limit"/>
         <field name="reserveLimit" id="10712" type="CommandNumber" description="the last number for any other command"/>
         <field name="session" id="10002" type="SessionId"/>
     </sbe:message>

@@ -133,6 +133,10 @@ pub const LIGHT_COMMANDS_PER_S: i64 = 200;
 /// Command numbers beyond a throttle's limit that a sender's sessions may use for cancels and administration.
 pub const RESERVED_COMMANDS: u64 = 1_024;
 
+/// Numbers that a session may use for the same, beyond those that were in transit when its throttle began. They are
+/// few, because a sender may have thousands of sessions.
+pub const FIRST_RESERVED_COMMANDS: u64 = 64;
+
 /// Rejects for the rate limit that a session may collect at once, and then per second, before it is throttled.
 pub const RATE_REJECTS_BURST: i64 = 10_000;
 /// See [`RATE_REJECTS_BURST`].

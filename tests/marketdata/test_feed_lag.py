@@ -147,9 +147,12 @@ def test_a_member_that_trails_its_cluster_lags_although_its_journal_is_published
 
 def test_the_first_mark_of_a_member_proves_nothing(feed: Feed):
     publisher = feed.publishers[0]
+    publisher._probe = JournalProbe(feed.journal, publisher._output, is_member=True)
+    feed.run_until(lambda: not feed.receiver.is_current)
     mark_in_sync(feed.journal)
-    JournalProbe(feed.journal, publisher._output, is_member=True).poll(is_on_ring=False)
-    assert publisher._output.lag_ns >= LAG_MAX_S * 1e9
+    probed_at = time.monotonic() + 0.2
+    feed.run_until(lambda: time.monotonic() > probed_at)
+    assert feed.receiver.lag_s >= LAG_MAX_S
 
 
 def test_heartbeats_that_waited_for_a_paused_receiver_do_not_make_it_current(feed: Feed):

@@ -113,7 +113,7 @@ SAMPLES: list[Message] = [
     bus.Logon(correlation_id=1, session=9, proof=HASH, instance=77, resumes=bus.Boolean.TRUE, user="desk"),
     bus.Heartbeat(time=TIME_NS, seq=1_000_001),
     bus.Refused(number=50, expected=44, session=9, reason=bus.RefusalReason.GAP),
-    bus.Throttle(limit=4_140, reserve_limit=5_164, session=9),
+    bus.Throttle(order_limit=4_140, reserve_limit=5_164, session=9),
     bus.Outcome(cl_ord_id=11, order_id=0, events=1, kind=bus.OutcomeKind.REJECTED, reason=bus.RejectReason.BOOK_FULL),
     bus.Disconnect(session=9, session_epoch=2),
     bus.Claim(

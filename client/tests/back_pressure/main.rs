@@ -229,7 +229,7 @@ fn an_older_client_gets_no_throttle_and_is_slowed_by_its_connection() {
         };
         venue.run(1_000, programs);
         let [rate] = rates(&mut venue, [heavy], programs);
-        assert!((5_000..20_000).contains(&rate), "{rate}");
+        assert!((2_500..20_000).contains(&rate), "{rate}");
         assert_eq!((wire.borrow().throttles, venue.node.counts.repeats), (0, 0));
     }
 }

@@ -219,7 +219,7 @@ fn sessions() -> Vec<Vector> {
         vector!(refused_codec::Refused, RefusedEncoder, RefusedDecoder, {
             number: 50, expected: 44, session: 9, reason: RefusalReason::Gap,
         }),
-        vector!(throttle_codec::Throttle, ThrottleEncoder, ThrottleDecoder, { limit: 4_140, reserve_limit: 5_164, session: 9, }),
+        vector!(throttle_codec::Throttle, ThrottleEncoder, ThrottleDecoder, { order_limit: 4_140, reserve_limit: 5_164, session: 9, }),
         vector!(outcome_codec::Outcome, OutcomeEncoder, OutcomeDecoder, {
             cl_ord_id: 11, order_id: 0, events: 1, kind: OutcomeKind::Rejected,
             reason (reason_opt): Some(RejectReason::BookFull as u8),

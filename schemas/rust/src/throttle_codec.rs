@@ -65,7 +65,7 @@ pub mod encoder {
             header
         }
 
-        /// primitive field 'limit'
+        /// primitive field 'orderLimit'
         /// - min value: 0
         /// - max value: -2
         /// - null value: 0xffffffffffffffff_u64
@@ -75,7 +75,7 @@ pub mod encoder {
         /// - encodedLength: 8
         /// - version: 0
         #[inline]
-        pub fn limit(&mut self, value: u64) -> &mut Self {
+        pub fn order_limit(&mut self, value: u64) -> &mut Self {
             let offset = self.offset;
             self.get_buf_mut().put_u64_at(offset, value);
             self
@@ -193,7 +193,7 @@ pub mod decoder {
 
         /// primitive field - 'REQUIRED'
         #[inline]
-        pub fn limit(&self) -> u64 {
+        pub fn order_limit(&self) -> u64 {
             self.get_buf().get_u64_at(self.offset)
         }
 

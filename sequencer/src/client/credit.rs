@@ -1,6 +1,6 @@
 //! The client's side of a [throttle](crate::throttle).
 
-use crate::limits::RESERVED_COMMANDS;
+use crate::limits::FIRST_RESERVED_COMMANDS;
 use crate::throttle::message::{Priority, UNLIMITED};
 
 /// The command numbers that a session may use.
@@ -38,7 +38,7 @@ impl Credit {
     #[cold]
     pub(super) fn set_limits(&mut self, limit: u64, reserve_limit: u64, next_number: u64) {
         // The node cannot know how many commands were in transit when its first throttle arrived.
-        let granted = if self.is_limited() { self.reserve_limit } else { next_number - 1 + RESERVED_COMMANDS };
+        let granted = if self.is_limited() { self.reserve_limit } else { next_number - 1 + FIRST_RESERVED_COMMANDS };
         (self.limit, self.reserve_limit) = (limit, reserve_limit.max(granted));
         if self.remaining(Priority::High, next_number) > 0 {
             self.is_renewed |= self.is_awaited;

@@ -29,7 +29,7 @@ impl Throttle {
     /// Encodes the message at the start of `buffer` and returns its length.
     pub fn write(&self, buffer: &mut [u8]) -> usize {
         message!(throttle_codec::ThrottleEncoder, buffer, |throttle| {
-            throttle.limit(self.limit).reserve_limit(self.reserve_limit).session(self.session)
+            throttle.order_limit(self.limit).reserve_limit(self.reserve_limit).session(self.session)
         })
     }
 
@@ -37,7 +37,7 @@ impl Throttle {
     pub fn read(frame: &[u8]) -> Option<Self> {
         let buffer = ReadBuf::new(frame.get(..THROTTLE_BYTES)?);
         let fields = throttle_codec::ThrottleDecoder::default().wrap(buffer, MESSAGE_HEADER_BYTES, 0, 0);
-        Some(Self { session: fields.session(), limit: fields.limit(), reserve_limit: fields.reserve_limit() })
+        Some(Self { session: fields.session(), limit: fields.order_limit(), reserve_limit: fields.reserve_limit() })
     }
 }
 

@@ -70,13 +70,14 @@ impl Shares {
         (share.used, share.sessions) = (share.used + usage.commands, share.sessions + 1);
     }
 
-    /// Refills the buckets. Each sender's rate is what the light ones leave of the limit, divided by the heavy ones. If
-    /// they leave too little, the heaviest of them become heavy in turn.
+    /// Refills the buckets. Each sender's rate is what the light ones leave of the limit, divided by the heavy ones,
+    /// and at least an equal share. If the light ones leave too little, the busiest of them become heavy in turn.
     pub fn refill(&mut self, limit: IntakeLimit, elapsed_us: i64) {
         let light: i64 = self.senders.values().filter(|share| !share.is_heavy).map(|share| share.used).sum();
         let heavy = self.senders.values().filter(|share| share.is_heavy).count().max(1) as i64;
         let light_per_s = light * COMMAND / elapsed_us.max(THROTTLE_INTERVAL_NS / 1_000);
-        let per_s = limit.map(|limit| ((i64::from(limit.get()) - light_per_s) / heavy).max(LIGHT_COMMANDS_PER_S));
+        let equal = |limit: i64| (limit / self.senders.len().max(1) as i64).max(LIGHT_COMMANDS_PER_S);
+        let per_s = limit.map(|limit| i64::from(limit.get())).map(|all| ((all - light_per_s) / heavy).max(equal(all)));
         let capacity = BURST.max(per_s.unwrap_or(0) * BUCKET_US);
         self.capacity = capacity;
         self.senders.retain(|_, share| {
