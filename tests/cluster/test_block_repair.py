@@ -186,6 +186,7 @@ def scrubbing(members: Members) -> Iterator[Scrubber]:
 
 
 @pytest.mark.usefixtures("quick_scrubs")
+@pytest.mark.system
 def test_a_scrub_is_silent_until_it_finds_damage_and_repairs_that_under_a_reader(members: Members, events: list[str]):
     with scrubbing(members) as checker, JournalReader(members.own) as reader:
         assert checker.counters["blocks scrubbed"] >= BLOCKS

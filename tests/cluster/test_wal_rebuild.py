@@ -84,6 +84,7 @@ def test_the_golden_journal_keeps_its_lost_blocks(tmp_path):
     assert opened(NodeConfig(journal=tmp_path, segment_bytes=2 << 20)) == (1, 4, 4)
 
 
+@pytest.mark.system
 def test_a_recovery_does_not_count_on_the_vote_of_a_member_that_waits_for_blocks(tmp_path):
     cluster = load_cluster(init_cluster(tmp_path, segment_bytes=2 << 20, wal_bytes=MEMBER_WAL_BYTES_MIN))
     with PeerService(cluster, 2) as peer:

@@ -41,6 +41,8 @@ from tests.dataset.written_venue import OPERATOR
 from tests.recorder.tail_venue import TailVenue
 from tests.waiting import wait_for
 
+pytestmark = pytest.mark.system
+
 QUIET, BLOCKS = 2, 20
 """A session without events, and the number of commands that pass while a request waits."""
 ALICE = User("alice", b"a" * 32, Roles.OBSERVE)

@@ -32,6 +32,7 @@ def test_no_damage_is_missed_and_no_intact_block_is_left_out():
     assert min(verdict["found_by_verify"], verdict["lost_blocks"], verdict["salvaged_blocks"]) > 10
 
 
+@pytest.mark.system
 def test_the_drill_runs_only_the_commands_whose_extras_are_installed(tmp_path: Path):
     program = """if True:
         import sys
