@@ -20,7 +20,7 @@ use std::fmt;
 const ROOT_BYTES: usize = MESSAGE_HEADER_BYTES + publish_codec::SBE_BLOCK_LENGTH as usize;
 const ORIGIN_BYTES: usize = MESSAGE_HEADER_BYTES + origin_codec::SBE_BLOCK_LENGTH as usize;
 
-/// An idempotency key as it is sent, and its lifetime in nanoseconds.
+/// An idempotency key as it is sent, and its lifetime in nanoseconds; 0 for the venue's default.
 pub type TimedKey = (CommandKey, i64);
 
 /// Returns a key of 16 bytes unchanged, and hashes any other. `None` if it is empty or all zeros.

@@ -128,7 +128,8 @@ pub const ROW_INDEX: u32 = 9;
 /// Idempotency keys are stored in pages. An epoch sets their number, and the lifetime of those that state none.
 pub const COMPACT_KEYS: u32 = 9;
 
-/// A session's rate limit and kill switch, and the status of its user, apply to its messages.
+/// A session's rate limit and kill switch, and the status of its user, apply to its messages. A service's outputs
+/// are executed only in their order, so that it can repeat a limited message.
 pub const MESSAGE_LIMITS: u32 = 9;
 
 /// An expired session gives back its risk entry and the record of its owner. A closed customer's sessions expire.
@@ -136,11 +137,6 @@ pub const RELEASED_SESSIONS: u32 = 9;
 
 /// The lifetime of an idempotency key if neither its sender nor the operator chooses one: a day.
 pub const KEY_LIFE_NS: i64 = 86_400_000_000_000;
-
-/// Returns the `keyLife` that a sender states to get the venue's default.
-pub fn default_key_life_ns(logic_version: u32) -> i64 {
-    if logic_version >= COMPACT_KEYS { 0 } else { KEY_LIFE_NS }
-}
 
 /// The schema version that introduced keys. From [`KEYS_ACROSS_SCHEMAS`] on, a keyed command is checksummed as if its
 /// header had this version. Senders put this version in the header if duplicates must also be detected under older

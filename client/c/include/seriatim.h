@@ -590,7 +590,7 @@ typedef struct SeriatimError {
 typedef struct SeriatimKey {
     // Any UTF-8 text but the empty one.
     const char *text;
-    // The time for which it is remembered; 0 for a day.
+    // The time for which it is remembered; 0 for the venue's default.
     uint64_t life_ns;
 } SeriatimKey;
 

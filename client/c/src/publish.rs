@@ -21,7 +21,7 @@ pub struct SeriatimPayload {
 pub struct SeriatimKey {
     /// Any UTF-8 text but the empty one.
     pub text: *const c_char,
-    /// The time for which it is remembered; 0 for a day.
+    /// The time for which it is remembered; 0 for the venue's default.
     pub life_ns: u64,
 }
 

@@ -7,6 +7,7 @@ use crate::transport::{Connection, Transport};
 use engine::rows::CommandRow;
 use sequencer::client::{ClientSession, FrameOutput};
 use sequencer::limits::COMMAND_BODY_BYTES_MAX;
+use sequencer::log::origin::with_stated_key_life;
 use sequencer::throttle::message::Priority;
 
 /// Maximum number of commands that a session of a shared link queues in one batch, so that it cannot starve the others.
@@ -112,8 +113,9 @@ impl<T: Transport> Link<T> {
         let priority = Priority::of_body(body);
         let has_capacity = self.capacity_for(slot, priority) > 0;
         self.await_credit(slot, priority);
+        let logic_version = self.session(slot).logon().map_or(0, |logon| logon.logic_version);
         Ok(self.sender(slot).filter(|_| has_capacity).map(|(protocol, connection)| {
-            protocol.send(body, connection);
+            protocol.send(&with_stated_key_life(body, logic_version), connection);
             protocol.next_number() - 1
         }))
     }

@@ -1,8 +1,9 @@
 //! The optional `Origin` message after a command's root block: data that the log keeps for the sending gateway.
 
 use crate::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader};
-use engine::logic::{COMPACT_KEYS, KEYS_ACROSS_SCHEMAS, SCHEMA_VERSION_OF_KEYS};
-use messages::{ReadBuf, origin_codec};
+use engine::logic::{COMPACT_KEYS, KEY_LIFE_NS, KEYS_ACROSS_SCHEMAS, SCHEMA_VERSION_OF_KEYS};
+use messages::{ReadBuf, WriteBuf, origin_codec};
+use std::borrow::Cow;
 
 /// Idempotency key: either random or the hash of a caller-supplied key.
 pub type CommandKey = [u8; 16];
@@ -57,6 +58,20 @@ impl Origin {
         let crc = || crc32c::crc32c_append(checksum(command, logic_version), rest);
         Ok(Some(Self { next_in, key: has_key.then(|| IdempotencyKey { key, life_ns, crc: crc() }) }))
     }
+}
+
+/// Returns a command as this logic version needs it. Before [`COMPACT_KEYS`], every key must state its lifetime.
+#[inline]
+pub fn with_stated_key_life(body: &[u8], logic_version: u32) -> Cow<'_, [u8]> {
+    let lacks_life = |origin: Origin| origin.key.is_some_and(|key| key.life_ns.is_none());
+    if logic_version >= COMPACT_KEYS || !Origin::of(body, COMPACT_KEYS).is_ok_and(|it| it.is_some_and(lacks_life)) {
+        return body.into();
+    }
+    let mut body = body.to_vec();
+    let root_bytes = usize::from(MessageHeader::read(&body).expect("it has an origin").block_length);
+    let origin = WriteBuf::new(&mut body[MESSAGE_HEADER_BYTES + root_bytes..]);
+    origin_codec::OriginEncoder::default().wrap(origin, MESSAGE_HEADER_BYTES).key_life(KEY_LIFE_NS);
+    body.into()
 }
 
 /// Returns the checksum of a message. A client may be upgraded between two attempts under one key, so the header's

@@ -120,6 +120,12 @@ def test_the_limits_of_keys_are_refused_under_a_logic_version_that_would_ignore_
             NodeConfig(journal=tmp_path, logic_version=8, **setting)
 
 
+@pytest.mark.system
+def test_a_key_without_a_life_works_under_a_logic_version_that_has_no_default(tmp_path: Path):
+    with small_node(tmp_path / "journal", None, "--logic-version", "8") as node, Client(node.client_config()) as client:
+        assert client.publish("news", b"", key=KEY) == client.publish_many("news", [b""], key=KEY)
+
+
 def key_table(node: SupervisedNode) -> dict[str, int]:
     return {each.name: each.value for each in counts(node.aeron_dir) if each.labels == {"table": "idempotency_keys"}}
 

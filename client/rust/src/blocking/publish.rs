@@ -9,33 +9,32 @@ use sequencer::log::origin::CommandKey;
 use std::fmt;
 use std::time::Duration;
 
-const KEY_LIFE: Duration = Duration::from_secs(86_400);
-
-/// An idempotency key. The venue remembers it within the session, by default for a day.
+/// An idempotency key. The venue remembers it within the session, by default for a day or as its operator has set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Key {
     key: Option<CommandKey>,
-    life: Duration,
+    life: Option<Duration>,
 }
 
 impl Key {
     /// Creates the key that Python's client derives from this `str`.
     pub fn new(text: &str) -> Self {
-        Self { key: text_key(text.as_bytes()), life: KEY_LIFE }
+        Self { key: text_key(text.as_bytes()), life: None }
     }
 
     /// Creates the key that Python's client derives from these `bytes`.
     pub fn from_bytes(bytes: &[u8]) -> Self {
-        Self { key: binary_key(bytes), life: KEY_LIFE }
+        Self { key: binary_key(bytes), life: None }
     }
 
     /// Sets the time for which the venue remembers the key.
     pub fn with_life(self, life: Duration) -> Self {
-        Self { life, ..self }
+        Self { life: Some(life), ..self }
     }
 
     fn checked(self) -> Result<TimedKey, Error> {
-        let key = self.key.filter(|_| !self.life.is_zero()).map(|key| (key, nanoseconds(self.life)));
+        let key =
+            self.key.filter(|_| self.life != Some(Duration::ZERO)).map(|key| (key, self.life.map_or(0, nanoseconds)));
         key.ok_or_else(|| Error::InvalidArgument("a key must not be empty or all zeros, nor its life zero".into()))
     }
 }

@@ -10,7 +10,7 @@ use engine::encode_order_command;
 use engine::event::RejectReason;
 use engine::extensions::Extensions;
 use engine::limits::COMMAND_BODY_BYTES_MAX;
-use engine::logic::{EXTENSIONS, SCHEMA_VERSION_OF_KEYS, default_key_life_ns};
+use engine::logic::{EXTENSIONS, SCHEMA_VERSION_OF_KEYS};
 use gateways::addressing::for_logic_version;
 use messages::boolean::Boolean;
 use sha2::{Digest, Sha256};
@@ -24,15 +24,16 @@ const VERSION_RANGE: Range<usize> = 6..8;
 #[derive(Clone, Copy)]
 pub(super) struct CommandKey {
     hash: [u8; 16],
+    /// 0 for the venue's default.
     life_ns: i64,
 }
 
 impl CommandKey {
     /// Hashes a client's key, which is decoded as Latin-1 on every route, and the gateway's suffix.
-    pub fn new(key: &[u8], suffix: &str, logic_version: u32) -> Self {
+    pub fn new(key: &[u8], suffix: &str) -> Self {
         let text: String = key.iter().copied().map(char::from).chain(suffix.chars()).collect();
         let hash = Sha256::digest(text);
-        Self { hash: std::array::from_fn(|index| hash[index]), life_ns: default_key_life_ns(logic_version) }
+        Self { hash: std::array::from_fn(|index| hash[index]), life_ns: 0 }
     }
 
     /// Makes the key expire at once, so that its command only checks whether it is in use.

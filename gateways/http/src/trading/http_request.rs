@@ -52,43 +52,35 @@ impl OrderHead {
     ) -> Option<Batch> {
         let id = self.order_id;
         let (method, command) = match self.operation {
-            Operation::Place => return self.place(body, orders, listings, logic_version),
+            Operation::Place => return self.place(body, orders, listings),
             Operation::Change => ("PATCH", commands::replace(id, body, orders, listings, logic_version)),
             _ if body.is_empty() => ("DELETE", commands::cancel(id, orders, logic_version)),
             _ => return None,
         };
         listings.terms(orders.find(id)?.now.instrument)?; // the response needs both
-        Some(Batch::of(
-            Form::Request,
-            false,
-            vec![self.request(command.ok()?, logic_version, || format!("\0{method} {id}"))],
-        ))
+        Some(Batch::of(Form::Request, false, vec![self.request(command.ok()?, || format!("\0{method} {id}"))]))
     }
 
-    fn place(&self, body: &[u8], orders: &mut OrderTracker, listings: &Listings, logic_version: u32) -> Option<Batch> {
+    fn place(&self, body: &[u8], orders: &mut OrderTracker, listings: &Listings) -> Option<Batch> {
         let (body, key) = (Body::parse(body).ok()?, self.idempotency_key.as_deref());
         let (list, is_list) = match &body {
             Body::One(order) => (std::slice::from_ref(order), false),
             Body::List(list) => (&list[..], true),
         };
-        let prepare =
-            |(index, order)| {
-                let command = NewOrderCommand::new(order, key, index, listings).ok()?.encode(orders);
-                Some(self.request(command, logic_version, || {
-                    if list.len() > 1 { format!("\0{index}") } else { String::new() }
-                }))
-            };
+        let prepare = |(index, order)| {
+            let command = NewOrderCommand::new(order, key, index, listings).ok()?.encode(orders);
+            Some(self.request(command, || if list.len() > 1 { format!("\0{index}") } else { String::new() }))
+        };
         let batch = Batch::of(Form::Request, is_list, list.iter().enumerate().map(prepare).collect::<Option<_>>()?);
         if key.is_none() || list.len() == 1 {
             return Some(batch);
         }
-        let reservation =
-            self.request([&commands::no_op()[..], b"list=", &digest(list)].concat(), logic_version, String::new);
+        let reservation = self.request([&commands::no_op()[..], b"list=", &digest(list)].concat(), String::new);
         Some(Batch::of(Form::Reservation(Box::new(batch)), false, vec![reservation]))
     }
 
-    fn request(&self, command: Vec<u8>, logic_version: u32, key_suffix: impl FnOnce() -> String) -> Request {
-        let key = self.idempotency_key.as_ref().map(|key| CommandKey::new(key, &key_suffix(), logic_version));
+    fn request(&self, command: Vec<u8>, key_suffix: impl FnOnce() -> String) -> Request {
+        let key = self.idempotency_key.as_ref().map(|key| CommandKey::new(key, &key_suffix()));
         Request { operation: self.operation, order_id: self.order_id, command, key, keyed: None }
     }
 }

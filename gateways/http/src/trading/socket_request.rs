@@ -138,7 +138,7 @@ fn prepare(
         return Err(NotSent::UnknownInstrument);
     }
     let command = match operation {
-        Operation::Place => return Ok(Parsed::Request(place(order, key, orders, listings, logic_version)?)),
+        Operation::Place => return Ok(Parsed::Request(place(order, key, orders, listings)?)),
         Operation::Change => {
             commands::replace(order_id, change.required(change.json())?.as_bytes(), orders, listings, logic_version)?
         }
@@ -154,13 +154,7 @@ fn prepare(
     Ok(Parsed::Request(Request { operation, order_id, command, key: None, keyed: None }))
 }
 
-fn place(
-    order: &Field,
-    key: &Field,
-    orders: &mut OrderTracker,
-    listings: &Listings,
-    logic_version: u32,
-) -> Result<Request, Problem> {
+fn place(order: &Field, key: &Field, orders: &mut OrderTracker, listings: &Listings) -> Result<Request, Problem> {
     let key_text = key.text()?;
     let key_bytes = key_text.as_deref().map(str::as_bytes);
     if key_bytes.is_some_and(|key| !(1..=REQUEST_ID_BYTES_MAX).contains(&key.len()) || key.contains(&0)) {
@@ -174,7 +168,7 @@ fn place(
         Err(problem) if key_bytes.is_some_and(was_valid) => (commands::no_op(), Some(problem)),
         Err(problem) => return Err(problem),
     };
-    let key = key_bytes.map(|key| CommandKey::new(key, "", logic_version));
+    let key = key_bytes.map(|key| CommandKey::new(key, ""));
     let key = if refusal.is_some() { key.map(CommandKey::probe) } else { key };
     let keyed = key_text.map(|key| Box::new(KeyedOrder { key: key.into(), json: json.text().into(), refusal }));
     Ok(Request { operation: Operation::Place, order_id: 0, command, key, keyed })

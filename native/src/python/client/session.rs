@@ -12,7 +12,6 @@ use client::wait::Goal;
 use engine::rows::CommandRow;
 use pyo3::prelude::*;
 use pyo3::types::PyBytes;
-use pyo3::types::PyFloat;
 use sequencer::client::Logon;
 use sequencer::client::missed::LastEvent;
 use sequencer::ingress::credentials::Credential;
@@ -49,11 +48,6 @@ struct LogonFields {
 type State = client::session::Session<Connection>;
 
 impl Session {
-    /// Returns the `keyLife` for a key whose caller has chosen none.
-    fn default_key_life_ns(&self) -> i64 {
-        engine::logic::default_key_life_ns(self.read(State::logon).map_or(0, |logon| logon.logic_version))
-    }
-
     pub(super) fn new(handle: &Arc<Handle>, slot: Slot) -> Self {
         Self(Arc::new(OwnedSlot { handle: Arc::clone(handle), slot }))
     }
@@ -151,16 +145,12 @@ impl Session {
         awaits_response: bool,
     ) -> PyResult<Request> {
         self.0.handle.check_sender()?;
-        let stated_ns = if !key.is_none() && key_life_s.is_none() { self.default_key_life_ns() } else { 0 };
-        let stated_s = (stated_ns != 0).then(|| PyFloat::new(key.py(), stated_ns as f64 / 1e9).into_any());
-        let key_life_s = stated_s.as_ref().unwrap_or(key_life_s);
         let body = Body::of(message, OriginArguments { key, key_life_s, next_in })?;
         Ok(self.request(Goal::capacity_for(self.0.slot, &body), None, NextStep::Send { body, awaits_response }))
     }
 
     fn batch(&self, topic: &str, key: Option<TimedKey>) -> PyResult<Batch> {
         self.0.handle.check_sender()?;
-        let key = key.map(|(key, life_ns)| (key, if life_ns == 0 { self.default_key_life_ns() } else { life_ns }));
         Batch::begin(&self.0, topic, key)
     }
 
