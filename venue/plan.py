@@ -11,7 +11,7 @@ from seriatim.gateways.fix.settings import MARKET_DATA, FixConfig
 from seriatim.gateways.fix.settings import read_config as read_fix_config
 from seriatim.gateways.http.settings import MARKET_LISTEN
 from seriatim.gateways.http.settings import read_config as read_http_config
-from seriatim.journal import JournalError
+from seriatim.journal import JournalError, NotAJournal
 from seriatim.journal.storage.meta import Meta
 from seriatim.venue.components import Component, warn
 from seriatim.venue.file import VENUE_FILE, VenueFile
@@ -168,5 +168,5 @@ def _is_new_venue(journal: Path) -> bool:
     try:
         with Meta(journal) as meta:
             return min(meta.schemas(), default=BACK_PRESSURE_SCHEMA_VERSION) >= BACK_PRESSURE_SCHEMA_VERSION
-    except (JournalError, OSError):
-        return True  # it does not exist yet, or its node reports the error
+    except (JournalError, OSError) as error:
+        return isinstance(error, NotAJournal)  # its node reports any other error

@@ -9,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor, as_completed
 from contextlib import suppress
 
 from seriatim._common.deltas import changes_between
+from seriatim._common.log import Log
 from seriatim.cluster.authority.state import authority_of
 from seriatim.cluster.member_run import MemberRun
 from seriatim.cluster.peer_service.calls import Call, Handler, is_member
@@ -19,7 +20,10 @@ from seriatim.cluster.settings.keeper import SettingsKeeper
 from seriatim.cluster.settings.sealing import FORMER_KEYS, Cipher, SealedSettings, key_id, keys_of, tag_key
 from seriatim.cluster.settings.table import SETTINGS_LOGIC_VERSION, Changes, Settings
 from seriatim.cluster.settings.users.files import UserFiles
+from seriatim.config import KEY_LIMITS_LOGIC_VERSION
 from seriatim.errors import ConfigError
+
+log = Log("seriatim.node")
 
 COMMIT_TIMEOUT_S = 3.0
 SETTINGS_BYTES_MAX = RESPONSE_BYTES_MAX // 2
@@ -73,13 +77,12 @@ class LoggedSettings:
         with self._changed:
             if self._run is not None:
                 settings = self._installed if self._installed.revision else Settings(0, self._seed["entries"])
-                self._run.set_users(
-                    self._files.effective(settings),
-                    node_rules(settings),
-                    self._sealed.revision,
-                    timeout_ms,
-                    tag_key(settings, "user"),
-                )
+                config, logic_version = self._files.effective(settings), self._run.status.get("logic_version", 0)
+                if config._has_key_limits and 0 < logic_version < KEY_LIMITS_LOGIC_VERSION:
+                    log.warning("the settings of idempotency keys apply only once every member is upgraded",
+                                logic_version=logic_version)  # fmt: skip
+                revision = self._sealed.revision
+                self._run.set_users(config, node_rules(settings), revision, timeout_ms, tag_key(settings, "user"))
 
     def _reinstall(self, _: Settings) -> None:
         if self._files.is_outdated:

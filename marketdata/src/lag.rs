@@ -26,7 +26,7 @@ pub struct LagTracker {
 
 impl Default for LagTracker {
     fn default() -> Self {
-        Self { position: 0, complete_ns: i64::MIN, marks: Vec::new() }
+        Self { position: 0, complete_ns: i64::MIN, marks: Vec::with_capacity(LAG_MARKS_MAX) }
     }
 }
 

@@ -13,6 +13,7 @@ from seriatim.errors import ConfigError
 from seriatim.metrics._activity import Activity
 from seriatim.tools.output.components import LiveView
 from seriatim.tools.up import compose
+from seriatim.venue.plan import _is_new_venue
 from seriatim.venue.running import RunningVenue
 
 
@@ -66,3 +67,8 @@ def test_back_pressure_is_on_unless_an_older_release_has_created_the_venue(
         shutil.unpack_archive(Path(__file__).parents[1] / "golden" / f"{golden}.tar.xz", tmp_path / "journal")
     processes = plan(tmp_path, setting).supervised.processes.values()
     assert {"--back-pressure" in each.command for each in processes if each.subcommand == "recorder"} == {expected}
+
+
+def test_a_journal_that_cannot_be_read_is_not_taken_for_a_new_venue(tmp_path: Path):
+    (tmp_path / "meta.lmdb").write_bytes(b"damaged" * 4096)
+    assert not _is_new_venue(tmp_path)
