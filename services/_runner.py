@@ -75,7 +75,9 @@ class Runner:
         """The log time at which that wait began."""
         self.sync_probe: ProbeAck | None = None
         """The probe up to which it read when it last finished syncing."""
-        self._backoff, self._rejected_before = 1, 0
+        self.rejected_messages = 0
+        """The number of times that a limit has rejected a message while this copy was active."""
+        self._backoff = 1
         self._offset_ns = -math.inf
         """Log time minus `clock_ns`. The host's wall clock may be far from the log's."""
 
@@ -85,12 +87,6 @@ class Runner:
         is_ready = self.phase in (Phase.STANDBY, Phase.ACTIVE)
         return is_ready and not self.machine.outputs and self._until_timer_ns(self._clock_ns()) > 0
 
-    @property
-    def rejected_messages(self) -> int:
-        """The number of messages that this copy has sent, and the venue has rejected."""
-        sender = self._sender
-        return self._rejected_before + (0 if sender is None else sender.rejected_messages)
-
     def apply(self, batch: Events, position: LogPosition) -> None:
         """Execute the next batch. Raises ServiceFailed, and the errors of `turn`."""
         machine, began_ns, time_ns = self.machine, self._clock_ns(), position.time_ns or 0
@@ -99,13 +95,21 @@ class Runner:
         if self.phase is Phase.ACTIVE and len(batch) > SLICE_ROWS_MIN:
             self._apply_in_slices(batch, position)
         else:
-            machine.apply(batch, position)
+            self._execute(batch, position)
         if self.phase is Phase.STANDBY and time_ns < self._waiting_since_ns:
             self._turned_ns += self._clock_ns() - began_ns  # the awaited output may be behind this backlog
-        if machine.outputs.logged > logged:
+        if machine.outputs.logged > logged or machine.limited:  # the active copy is sending
             self._overdue_ns, self._backoff = None, 1
         elif not had_outputs:
             self._overdue_ns = None
+
+    def _execute(self, batch: Events, position: LogPosition) -> None:
+        machine = self.machine
+        machine.apply(batch, position)
+        if machine.limited and self.phase is Phase.ACTIVE and self._sender is not None:
+            self.rejected_messages += len(machine.limited)
+            pause_ns_max = self._takeover_ns // TURNS_PER_TAKEOVER
+            self._sender.rewind(machine.outputs.logged + 1, machine.limited[-1][1], self._clock_ns(), pause_ns_max)
 
     def _apply_in_slices(self, batch: Events, position: LogPosition) -> None:
         """Each slice ends with a whole command."""
@@ -113,16 +117,16 @@ class Runner:
         start, rows = 0, SLICE_ROWS_MIN
         while (end := int(seqs.searchsorted(seqs[min(start + rows, len(seqs)) - 1], "right"))) < len(seqs):
             began_ns, last = self._clock_ns(), position._replace(seq=int(seqs[end - 1]), time_ns=int(times_ns[end - 1]))
-            self.machine.apply(batch.where(slice(start, end)), last)
+            self._execute(batch.where(slice(start, end)), last)
             elapsed_ns, start = self._clock_ns() - began_ns, end
             rows = min(1 + rows * SLICE_NS // max(elapsed_ns, SLICE_NS // SLICE_GROWTH), SLICE_ROWS_MAX)
             try:
                 if self.phase is Phase.ACTIVE and self._clock_ns() - self._turned_ns >= SLICE_NS:
                     self.turn()
             except Exception:
-                self.machine.apply(batch.where(slice(start, None)), position)  # a follower can resume only there
+                self._execute(batch.where(slice(start, None)), position)  # a follower can resume only there
                 raise
-        self.machine.apply(batch.where(slice(start, None)), position)
+        self._execute(batch.where(slice(start, None)), position)
 
     def turn(self) -> float:
         """Do what is due, and return the nanoseconds until the next turn, unless a batch arrives before.
@@ -186,8 +190,8 @@ class Runner:
         if has_read_probe and self.phase is Phase.CLAIMING:
             self._activate(sender)
             return 0
-        if self.phase is Phase.ACTIVE and not self._send_outputs(sender):
-            return POLL_NS
+        if self.phase is Phase.ACTIVE and not self._send_outputs(sender, now_ns):
+            return max(sender.paused_until_ns - now_ns, POLL_NS)
         if not has_read_probe:
             return POLL_NS if sender.ack is None else self._takeover_ns
         if (wait_ns := self._until_timer_ns(now_ns)) <= 0:
@@ -213,13 +217,13 @@ class Runner:
         self.phase = Phase.ACTIVE
         log.info("service is active", service=machine.name, seq=machine.seq, next_output=sender.next_output)
 
-    def _send_outputs(self, sender: Sender) -> bool:
+    def _send_outputs(self, sender: Sender, now_ns: int) -> bool:
         """Send the outputs that are new. Return False if some must wait."""
         outputs = self.machine.outputs
         if sender.next_output <= outputs.logged:
             raise Disconnected("another copy has taken over")
         while batch := outputs.commands_from(sender.next_output, SEND_BATCH):
-            if sender.send(batch) < len(batch):
+            if sender.send(batch, outputs.logged, now_ns) < len(batch):
                 return False
         return True
 
@@ -230,5 +234,4 @@ class Runner:
         """Give up the session, without waiting."""
         sender, self._sender = self._sender, None
         if sender is not None:
-            self._rejected_before += sender.rejected_messages
             sender.close()

@@ -5,7 +5,7 @@ from typing import NamedTuple
 import numpy as np
 
 from seriatim._common.throttled_log import ThrottledLog
-from seriatim._core.bus import number_outputs
+from seriatim._core.bus import LIMITS, number_outputs
 from seriatim.client import Client
 from seriatim.client._messages import PROBE
 from seriatim.engine import EventKind, RejectReason
@@ -15,11 +15,9 @@ from seriatim.schemas import OutcomeKind, Publish
 
 log = ThrottledLog("seriatim.service")
 
-PROBE_RETRY_NS = 100_000_000
-"""Pause after a probe that was over the session's rate limit."""
-LIMITS = RejectReason.RATE_EXCEEDED, RejectReason.KILLED
+PAUSE_NS_MIN = 1_000_000
+"""The first pause before a limited message is sent again. It doubles while that message is rejected."""
 ADVICE: dict[int, str] = {
-    RejectReason.KILLED: "release the kill switch of its session or its user",
     RejectReason.NOT_ALLOWED: "give its user the role `publish`",
     RejectReason.UNKNOWN_COMMAND: "upgrade the venue to logic version 8",
 }
@@ -46,9 +44,11 @@ class Sender:
         """The number of probes sent."""
         self.probed_ns = 0
         """The time of the poll that sent the last probe."""
-        self.rejected_messages = 0
-        """The messages that the venue has rejected. The log has them as outputs, but no subscriber gets them."""
-        self._probe_number = self._next_probe_ns = 0
+        self.paused_until_ns = 0
+        """No output is sent before this time."""
+        self._probe_number = self._pause_ns = 0
+        self._limited_output: int | None = None
+        """The number of the last output that a limit has rejected."""
 
     def probe(self) -> None:
         """Send another probe with the next poll."""
@@ -64,43 +64,46 @@ class Sender:
             self.next_output = self._client.next_in
         acked = None
         while len(rows := np.asarray(self._client.poll())):
-            acked = self._read(rows[rows["number"] != 0], now_ns) or acked
-        if not self._probe_number and now_ns >= self._next_probe_ns and self._is_logged_on():
+            acked = self._read(rows[rows["number"] != 0]) or acked
+        if not self._probe_number and self._is_logged_on():
             number, count = self._client._session.send_encoded([PROBE])
             if count:
                 self._probe_number, self.probes, self.probed_ns = number, self.probes + 1, now_ns
         return acked
 
-    def _read(self, rows: np.ndarray, now_ns: int) -> ProbeAck | None:
+    def _read(self, rows: np.ndarray) -> ProbeAck | None:
         is_rejected = (rows["kind"] == EventKind.REJECTED.value) | (rows["outcome"] == OutcomeKind.REJECTED.value)
         for row in rows[is_rejected]:
-            self._on_reject(row, now_ns)
+            self._on_reject(row)
         for row in rows[rows["number"] == self._probe_number] if self.ack is None else ():
             self.ack = ProbeAck(int(row["seq"]), int(row["time_ns"]))
             return self.ack
         return None
 
-    def _on_reject(self, row: np.void, now_ns: int) -> None:
-        seq, reason, is_probe = int(row["seq"]), int(row["reason"]), row["number"] == self._probe_number
+    def _on_reject(self, row: np.void) -> None:
+        reason, is_probe = int(row["reason"]), row["number"] == self._probe_number
         # The outcome that follows a reconnect names no template.
-        is_message = row["template_id"] == Publish.TEMPLATE_ID or (
-            row["kind"] == EventKind.OUTCOME.value and not row["cl_ord_id"] and reason in LIMITS
-        )
-        if is_probe and reason == RejectReason.RATE_EXCEEDED:
-            self._probe_number, self._next_probe_ns = 0, now_ns + PROBE_RETRY_NS
-        elif is_probe or (is_message and reason == RejectReason.KILLED):
+        is_message = row["template_id"] == Publish.TEMPLATE_ID or not (row["template_id"] or row["cl_ord_id"])
+        if is_message and reason in LIMITS:
+            return  # a probe has got its position anyway, and an output is sent again
+        if is_probe:
             advice = ADVICE.get(reason) or reject_text(reason)
-            lost = "" if is_probe else f". Its messages from seq {seq} on have reached no subscriber"
-            raise CommandRejected(f"the venue takes no message from this service: {advice}{lost}", reason)
-        elif is_message:
-            self.rejected_messages += 1
-            log.warning("a message was rejected, and reaches no subscriber", seq=seq, reason=reject_text(reason))
-        else:
-            log.warning("an output was rejected", seq=seq, reason=reject_text(reason))
+            raise CommandRejected(f"the venue takes no message from this service: {advice}", reason)
+        log.warning("an output was rejected", seq=int(row["seq"]), reason=reject_text(reason))
 
-    def send(self, outputs: list[bytes]) -> int:
-        """Send as many outputs as fit, from `next_output` on, and return their count."""
-        if not outputs or not self._is_logged_on():
+    def rewind(self, number: int, reason: int, now_ns: int, pause_ns_max: int) -> None:
+        """Pause, and continue with the message that a limit has rejected. The venue has executed no later output."""
+        self._pause_ns = min(2 * self._pause_ns if number == self._limited_output else PAUSE_NS_MIN, pause_ns_max)
+        self.next_output = self._limited_output = number
+        self.paused_until_ns = now_ns + self._pause_ns
+        log.warning("outputs wait for a limit of the session or user", output=number, reason=reject_text(reason))
+
+    def send(self, outputs: list[bytes], logged: int, now_ns: int) -> int:
+        """Send as many outputs as fit, from `next_output` on, and return their count. The log has shown `logged`."""
+        if self._limited_output is not None:  # slow start, because all that follows a limited message is sent in vain
+            last = logged + 1 + (logged + 1 - self._limited_output)
+            outputs = outputs[: last + 1 - self.next_output]
+        if not outputs or now_ns < self.paused_until_ns or not self._is_logged_on():
             return 0
         _, count = self._client._session.send_encoded(number_outputs(outputs, self.next_output))
         self.next_output += count

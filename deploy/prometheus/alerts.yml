@@ -146,10 +146,10 @@ groups:
 
       - alert: ServiceMessagesRejected
         expr: increase(seriatim_service_messages_rejected_total[5m]) > 0
-        labels: {severity: page}
+        labels: {severity: ticket}
         annotations:
-          summary: Messages of the service {{ $labels.name }} were rejected, and reach no subscriber
-          action: Raise the rate limit of its session with `seriatim admin limits set`. The journal has the messages.
+          summary: A limit delays the outputs of the service {{ $labels.name }}
+          action: Raise the rate limit of its session with `seriatim admin limits set`, or release its kill switch.
 
       - alert: ServiceDown
         expr: >-

@@ -5,7 +5,7 @@ from typing import TypeAlias
 
 import numpy as np
 
-from seriatim._core.bus import Selection
+from seriatim._core.bus import LIMITS, Selection
 from seriatim.client._messages import SequencedMessage
 from seriatim.engine import EventKind
 from seriatim.recorder.event_log.record import Events, SequencedEvent
@@ -15,13 +15,18 @@ Item: TypeAlias = SequencedMessage | SequencedEvent
 
 
 def select_items(batch: Events, selection: Selection, *, events: bool) -> list[Item]:
-    """The selected messages in log order. With `events`, they are merged with all events but the messages' acks."""
+    """The selected messages in log order. With `events`, they are merged with all events, except the messages' acks
+    and their rejects by a limit. A service that published on each of those would never finish.
+    """
     rows = np.ascontiguousarray(batch.rows)
     items: list[Item] = []
     if batch.commands:
         items += selection.messages(rows, batch.commands, batch.attribution, SequencedMessage)
     if events:
-        others = (rows["kind"] != EventKind.ADMINISTERED.value) | (rows["template_id"] != Publish.TEMPLATE_ID)
+        is_omitted = rows["kind"] == EventKind.ADMINISTERED.value
+        if (is_rejected := rows["kind"] == EventKind.REJECTED.value).any():
+            is_omitted |= is_rejected & np.isin(rows["reason"], LIMITS)
+        others = ~is_omitted | (rows["template_id"] != Publish.TEMPLATE_ID)
         if others.any():
             items += batch.where(others).objects()
             items.sort(key=attrgetter("seq"))

@@ -56,6 +56,7 @@ pub enum Applied {
     /// A session's command was executed; its events are [`Replica::events`].
     Command,
     /// A session resent a command under its idempotency key with a new number, and gets the original's outcome.
+    /// A service's output that is out of order gets the outcome `NotExecuted` in the same way.
     Repeated {
         /// The new number.
         number: u64,

@@ -1,4 +1,4 @@
-"""An operator can limit and stop a service, and no message that this costs goes unreported."""
+"""An operator can limit and stop a service, which then loses no message."""
 
 from pathlib import Path
 
@@ -15,7 +15,7 @@ from tests.waiting import TIMEOUT_S, wait_for
 pytestmark = pytest.mark.system
 
 
-def test_limited_messages_reach_no_subscriber_and_are_reported_and_a_kill_switch_stops_the_copy(tmp_path: Path):
+def test_limited_messages_are_reported_and_follow_once_the_limit_ends_also_after_a_restart(tmp_path: Path):
     with SupervisedVenue(tmp_path) as venue:
         venue.add_driver()
         venue.add_node()
@@ -28,23 +28,18 @@ def test_limited_messages_reach_no_subscriber_and_are_reported_and_a_kill_switch
             session = take(subscription, 1)[0].session
             administer(client, SetLimits(RiskScope.SESSION, session, rate_interval_ns=3_600 * 10**9, messages_max=2))
             client.publish_many("in", [b""] * 5)
-            wait_for(lambda: list(counters(venue.aeron_dir, "messages rejected").values()) == [3])
-            copy.await_log("reaches no subscriber")
+            wait_for(lambda: sum(counters(venue.aeron_dir, "messages rejected").values()) > 0)
+            copy.await_log("outputs wait for a limit")
 
             assert copy.exit_code() == 0
+            waits = copy.text.count("outputs wait for a limit")
             copy.spawn()  # its probe is over the limit too
-            rejected = rate_rejects(venue)
-            wait_for(lambda: rate_rejects(venue) > rejected + 1)
+            wait_for(lambda: copy.text.count("outputs wait for a limit") > waits)
             administer(client, SetLimits(RiskScope.SESSION, session))
-            client.publish("in", b"")
-            assert [each.payload for each in take(subscription, 3)] == [b"2", b"3", b"7"]
+            assert [each.payload for each in take(subscription, 5)] == [b"2", b"3", b"4", b"5", b"6"]
 
             administer(client, SetKillSwitch(RiskScope.SESSION, session, engaged=True))
             client.publish("in", b"")
-            copy.await_log("release the kill switch")
-            assert copy.process is not None
-            assert copy.process.wait(TIMEOUT_S) == 1
-
-
-def rate_rejects(venue: SupervisedVenue) -> int:
-    return next(each.value for each in counts(venue.aeron_dir) if each.labels == {"reason": "RateExceeded"})
+            wait_for(lambda: any(it.labels == {"reason": "Killed"} and it.value for it in counts(venue.aeron_dir)))
+            administer(client, SetKillSwitch(RiskScope.SESSION, session, engaged=False))
+            assert take(subscription, 1)[0].payload == b"7"

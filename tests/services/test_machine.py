@@ -128,10 +128,10 @@ def test_a_different_output_names_its_input(tmp_path):
 @pytest.mark.parametrize(("skipped", "text"), [(0, "no such output"), (5, "from_seq")])
 def test_an_output_that_the_copy_lacks_stops_it(skipped, text, tmp_path):
     log = ScriptedLog()
-    log.outputs = skipped
-    log.output(b"a")
+    for _ in range(skipped + 1):
+        log.output(b"a")
     with pytest.raises(ServiceDiverged, match=text):
-        run(Echo(), log, tmp_path)
+        ServiceMachine(Echo(), "s").apply(*log.batches(tmp_path, size=1)[-1])
 
 
 def test_an_output_of_another_schema_version_is_the_same(tmp_path):

@@ -9,6 +9,7 @@ from time import time
 import pytest
 
 from seriatim import Service
+from seriatim.engine import Accepted, NewOrder, Rejected, RiskScope, SetKillSwitch, SetLimits, Side
 from seriatim.errors import ConfigError, NoAnswer, ServiceDiverged, ServiceFailed
 from seriatim.simulator import SimulatedVenue
 from seriatim.simulator._log import SimulatedLog
@@ -52,6 +53,49 @@ def test_each_request_gets_its_reply_despite_faults(simulated_venue):
     assert client.request("add", b"1", key="2") == replies[2]
     simulated_venue.check()
     assert tally.state.total == tally.counts["outputs"] == 5
+
+
+class Burst(Pickled):
+    """Publishes numbers with an order among them, and notes what the log shows of them."""
+
+    topics = ("burst", "out")
+
+    def __init__(self):
+        self.session, self.seen = None, []
+
+    def on_message(self, message):
+        if message.topic == "out":
+            self.session = message.session
+            self.seen.append(int(message.payload))
+            return
+        for number in map(int, message.payload.split()):
+            if number == 20:
+                self.submit(NewOrder(number, 1, Side.BUY, 1, 1))
+            else:
+                self.publish("out", b"%d" % number)
+
+    def on_event(self, item):
+        if isinstance(item.event, Accepted | Rejected) and item.event.session == self.session:
+            self.seen.append(item.event.cl_ord_id)
+
+
+@pytest.mark.seriatim(seeds=2, nodes=3, clients=1)
+def test_a_limited_service_keeps_its_outputs_and_their_order(simulated_venue):
+    venue = simulated_venue
+    burst, client = venue.service(Burst), venue.client()
+    client.publish("burst", b"0")
+    venue.run_until(lambda: burst.state.seen, "the first output is missing")
+    session = burst.state.session
+    client.call(SetLimits(RiskScope.SESSION, session, rate_interval_ns=20 * MS, messages_max=3))
+    client.call(SetKillSwitch(RiskScope.SESSION, session, engaged=True))
+    client.publish("burst", " ".join(map(str, range(1, 30))).encode())
+    venue.advance(0.1)
+    assert burst.state.seen == [0]
+    client.call(SetKillSwitch(RiskScope.SESSION, session, engaged=False))
+    venue.advance(0.1)
+    assert len(burst.state.seen) < 25
+    venue.check()
+    assert burst.state.seen == list(range(30))
 
 
 def test_services_run_while_a_client_waits_and_only_named_faults_hit_them(calm):

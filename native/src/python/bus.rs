@@ -6,7 +6,7 @@ use super::follower::excerpt::Excerpt;
 use dataset::attribution::session_owners;
 use engine::logic::LOGIC_VERSION;
 use engine::rows::EventRow;
-use messages::origin_codec;
+use messages::{origin_codec, publish_codec, rejected_codec};
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyList, PyString, PyTuple, PyType};
@@ -14,7 +14,7 @@ use sequencer::event_log::selection::Selection;
 use sequencer::event_log::session_commands::{BusCommand, bus_commands};
 use sequencer::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader};
 use sequencer::log::origin::Origin;
-use sequencer::log::publish::{InvalidMessage, Publish, check_topic};
+use sequencer::log::publish::{InvalidMessage, LIMITS, Publish, check_topic};
 use std::collections::BTreeMap;
 
 pub fn invalid_message(error: InvalidMessage) -> PyErr {
@@ -33,6 +33,18 @@ fn with_origin<'py>(py: Python<'py>, body: &[u8], origin: &[u8]) -> PyResult<Bou
     PyBytes::new_with(py, parts.iter().map(|part| part.len()).sum(), |mut out| {
         parts.iter().try_for_each(|part| Ok(std::io::Write::write_all(&mut out, part)?))
     })
+}
+
+/// Returns the number of a service's output. A probe has none.
+fn output_number(body: &[u8]) -> Option<u64> {
+    Some(Origin::of(body, LOGIC_VERSION).ok()??.next_in? - 1)
+}
+
+/// Returns true for a message that an operator's limit has rejected.
+fn is_limited(BusCommand { row, .. }: &BusCommand) -> bool {
+    u16::from(row.kind) == rejected_codec::SBE_TEMPLATE_ID
+        && row.template == publish_codec::SBE_TEMPLATE_ID
+        && LIMITS.contains(&row.reason.into())
 }
 
 #[pyclass(frozen, name = "Selection", module = "seriatim._core.bus")]
@@ -78,7 +90,12 @@ pub mod bus {
     #[pymodule_export]
     const PAYLOAD_BYTES_MAX: usize = sequencer::limits::PAYLOAD_BYTES_MAX;
     #[pymodule_export]
-    const SERVICE_PREFIX: &str = sequencer::event_log::session_commands::SERVICE_PREFIX;
+    const LIMITS: (u8, u8, u8, u8) = {
+        let [rate, killed, disabled, frozen] = super::LIMITS;
+        (rate as u8, killed as u8, disabled as u8, frozen as u8)
+    };
+    #[pymodule_export]
+    const SERVICE_PREFIX: &str = sequencer::session::names::SERVICE_PREFIX;
 
     #[pyfunction]
     fn encode<'py>(
@@ -126,6 +143,12 @@ pub mod bus {
         numbered.collect()
     }
 
+    #[pyfunction]
+    fn limited_outputs(rows: Buffer<'_, EventRow>, commands: &[u8], session: u32) -> Vec<(u64, u8)> {
+        let limited = bus_commands(commands, &rows).filter(|command| command.sender == session && is_limited(command));
+        limited.filter(|command| output_number(command.body).is_some()).map(|it| (it.row.seq, it.row.reason)).collect()
+    }
+
     type LoggedOutputs<'py> = (Vec<u64>, Vec<u64>, Vec<Bound<'py, PyBytes>>);
 
     #[pyfunction]
@@ -135,9 +158,9 @@ pub mod bus {
         commands: &[u8],
         session: u32,
     ) -> PyResult<LoggedOutputs<'py>> {
-        let own = bus_commands(commands, &rows).filter(|command| command.sender == session);
+        let own = bus_commands(commands, &rows).filter(|command| command.sender == session && !is_limited(command));
         let outputs = own.filter_map(|BusCommand { row, body, .. }| {
-            let number = Origin::of(body, LOGIC_VERSION).ok()??.next_in? - 1;
+            let number = output_number(body)?;
             Some(with_origin(py, body, &[]).map(|output| (row.seq, number, output)))
         });
         outputs.collect()

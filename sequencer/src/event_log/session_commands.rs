@@ -3,13 +3,11 @@
 //! else 0 (u32), the body, and zero padding to a multiple of 8 bytes.
 
 use crate::log::frame::SequencedFrame;
+use crate::session::names::is_service;
 use crate::session::table::Sessions;
 use engine::rows::EventRow;
 use messages::publish_codec;
 use std::ops::Range;
-
-/// Start of the name of a service's session.
-pub const SERVICE_PREFIX: &str = "service:";
 
 const HEADER_BYTES: usize = 16;
 const LENGTH_OFFSET: usize = 8;
@@ -31,10 +29,9 @@ pub fn append_gateway_command(frame: &SequencedFrame, records: &mut Vec<u8>) {
 #[inline]
 pub fn append_bus_command(frame: &SequencedFrame, sessions: &Sessions, records: &mut Vec<u8>) -> bool {
     let command = &frame.command;
-    let name = || sessions.get(command.session)?.name.as_deref();
     let is_bus_command = command.has_trailer()
         && (command.template() == publish_codec::SBE_TEMPLATE_ID
-            || name().is_some_and(|name| name.starts_with(SERVICE_PREFIX.as_bytes())));
+            || sessions.get(command.session).is_some_and(|session| is_service(session.name.as_deref())));
     if is_bus_command {
         append(frame, command.session, records);
     }

@@ -5,6 +5,7 @@
 
 use crate::limits::{PAYLOAD_BYTES_MAX, TOPIC_BYTES_MAX};
 use crate::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader};
+use engine::event::RejectReason;
 use engine::message;
 use messages::{ReadBuf, SBE_SCHEMA_VERSION, origin_codec, publish_codec};
 use std::fmt;
@@ -12,6 +13,10 @@ use std::fmt;
 const ROOT_BYTES: usize = MESSAGE_HEADER_BYTES + publish_codec::SBE_BLOCK_LENGTH as usize;
 const LENGTH_BYTES: usize = size_of::<u16>();
 const _: () = assert!((origin_codec::SBE_TEMPLATE_ID as u8).is_ascii_control());
+
+/// The reasons for which an operator's limits reject a valid message.
+pub const LIMITS: [RejectReason; 4] =
+    [RejectReason::RateExceeded, RejectReason::Killed, RejectReason::UserDisabled, RejectReason::CustomerFrozen];
 
 /// The fields of a `Publish`. The default is a *probe*: nobody receives it, and its ack shows the log's seq and time.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -5,9 +5,10 @@ use crate::log::frame::{CommandFrame, SequencedFrame};
 use crate::log::origin::{IdempotencyKey, Origin};
 use crate::replica::{Applied, Replica, publish};
 use crate::session::idempotency::KeyedOutcome;
+use crate::session::names::is_service;
 use crate::session::outcome::Outcome;
 use engine::event::{Administered, Event, RejectReason, Rejected};
-use engine::logic::GATEWAYS;
+use engine::logic::{GATEWAYS, MESSAGE_LIMITS};
 use engine::{Rejection, hash};
 use messages::{logoff_codec, set_numbers_codec};
 
@@ -17,17 +18,26 @@ impl Replica {
         let command = &frame.command;
         let is_logoff = command.template() == logoff_codec::SBE_TEMPLATE_ID;
         let session = self.sessions.get_mut(command.session).filter(|session| session.is_next(command));
-        let numbers = &mut session.ok_or(BlockError::Frame)?.numbers;
+        let session = session.ok_or(BlockError::Frame)?;
         let origin = match Origin::of(command.body, self.logic_version) {
             Ok(Some(origin)) => origin,
             Err(_) if !is_logoff => return self.reject(frame, RejectReason::Malformed),
             _ => return self.apply_command(frame, skipped),
         };
-        numbers.next_in = origin.next_in.unwrap_or(numbers.next_in);
+        let expected = session.numbers.next_in;
+        let is_output = self.logic_version >= MESSAGE_LIMITS && !is_logoff && is_service(session.name.as_deref());
+        if is_output && origin.next_in.is_some_and(|next_in| next_in - 1 != expected) {
+            // It follows a limited message. The service sends both again, so its outputs keep their order.
+            return self.repeat(frame, Outcome::not_executed(frame.seq, frame.time_ns));
+        }
+        session.numbers.next_in = origin.next_in.unwrap_or(expected);
         let applied = match origin.key {
             Some(key) if !is_logoff => self.apply_once(frame, skipped, &key)?,
             _ => self.apply_command(frame, skipped)?, // a logoff always takes effect, whatever its key
         };
+        if is_output && publish::is_limited(&self.events) {
+            self.sessions.get_mut(command.session).ok_or(BlockError::Frame)?.numbers.next_in = expected;
+        }
         self.hash_gateway_state(command.session);
         Ok(applied)
     }
@@ -61,10 +71,10 @@ impl Replica {
         Ok(applied)
     }
 
-    /// Responds to a duplicate with the outcome of the original command.
-    fn repeat(&mut self, frame: &SequencedFrame, original: Outcome) -> Result<Applied, BlockError> {
+    /// Responds with this outcome instead of executing the command.
+    fn repeat(&mut self, frame: &SequencedFrame, outcome: Outcome) -> Result<Applied, BlockError> {
         let CommandFrame { session, number, crc, acked_through, .. } = frame.command;
-        let outcome = Outcome { crc, ..original };
+        let outcome = Outcome { crc, ..outcome };
         self.sessions.get_mut(session).ok_or(BlockError::Frame)?.record(outcome, acked_through);
         Ok(Applied::Repeated { number, outcome })
     }

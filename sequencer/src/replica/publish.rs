@@ -2,7 +2,7 @@
 //! acknowledged.
 
 use crate::log::frame::CommandFrame;
-use crate::log::publish::Publish;
+use crate::log::publish::{LIMITS, Publish};
 use engine::Engine;
 use engine::event::{Administered, Event, RejectReason, Rejected};
 use messages::publish_codec;
@@ -24,16 +24,8 @@ pub(crate) fn execute(engine: &mut Engine, command: &CommandFrame, roles: Roles,
     engine.emit(event, events);
 }
 
-/// Returns true for the response to a message that an operator's limit has rejected. Such a message leaves its key
-/// free, so that repeating a batch publishes what the log lacks.
+/// Returns true for the response to a message that an operator's limit has rejected. Such a message uses up neither its
+/// key nor a service's output number, so that its sender can repeat it.
 pub(crate) fn is_limited(events: &[Event]) -> bool {
-    use RejectReason::{CustomerFrozen, Killed, RateExceeded, UserDisabled};
-    matches!(
-        events,
-        [Event::Rejected(Rejected {
-            template: publish_codec::SBE_TEMPLATE_ID,
-            reason: RateExceeded | Killed | UserDisabled | CustomerFrozen,
-            ..
-        })]
-    )
+    matches!(events, [Event::Rejected(it)] if it.template == publish_codec::SBE_TEMPLATE_ID && LIMITS.contains(&it.reason))
 }

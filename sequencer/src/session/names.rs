@@ -12,6 +12,9 @@ pub type SessionName = [u8; 64];
 /// Bytes that a gateway stores with a session in order to recognise its client; all zeros for none.
 pub type ClientTag = [u8; 16];
 
+/// Start of the name of a service's session.
+pub const SERVICE_PREFIX: &str = "service:";
+
 /// Encoding of a missing name.
 pub(crate) const NO_NAME: SessionName = [0; 64];
 
@@ -25,6 +28,12 @@ pub fn is_text(name: &SessionName) -> bool {
     let length = name.iter().position(|byte| *byte == 0).unwrap_or(name.len());
     let text = std::str::from_utf8(&name[..length]);
     name[length..].iter().all(|byte| *byte == 0) && text.is_ok_and(|text| !text.chars().any(char::is_control))
+}
+
+/// Returns true for the name of a service's session.
+#[inline]
+pub(crate) fn is_service(name: Option<&SessionName>) -> bool {
+    name.is_some_and(|name| name.starts_with(SERVICE_PREFIX.as_bytes()))
 }
 
 /// Returns the name that an `OpenSession` gives to a new session, if any.

@@ -2,7 +2,7 @@
 
 use crate::actors::origins::ORIGIN_BYTES;
 use engine::event::{Event, RejectReason};
-use engine::logic::KEY_LIFE_NS;
+use engine::logic::{KEY_LIFE_NS, MESSAGE_LIMITS};
 use messages::boolean::Boolean;
 use messages::session_end::SessionEnd;
 use messages::{ReadBuf, logoff_codec, origin_codec, publish_codec, set_numbers_codec};
@@ -50,9 +50,23 @@ impl IdempotencyChecker {
             _ if session == 0 || frame.command.number == 0 => return Ok(()),
             _ => {}
         }
-        self.check_key(frame, applied, replica.events())?;
-        let Some(session_state) = replica.sessions().get(session) else { return Ok(()) };
-        self.update_numbers(frame, replica.events(), session_state.event_count);
+        let Some(session_state) = replica.sessions().get(session) else {
+            return self.check_key(frame, applied, replica.events());
+        };
+        let is_service = replica.logic_version() >= MESSAGE_LIMITS
+            && session_state.name.as_deref().is_some_and(|name| name.starts_with(b"service:"));
+        let expected = self.numbers.entry(session).or_default().next_in;
+        let next_in = split(frame.command.body).1.and_then(|origin| origin.next_in());
+        if is_service && next_in.is_some_and(|next_in| next_in != expected + 1) {
+            if !replica.events().is_empty() {
+                return Err(format!("seq {seq} has executed a service's output before output {expected}"));
+            }
+        } else {
+            self.check_key(frame, applied, replica.events())?;
+            if !(is_service && is_limited(replica.events())) {
+                self.update_numbers(frame, replica.events(), session_state.event_count);
+            }
+        }
         self.compare(session, session_state.numbers, seq)
     }
 
@@ -80,10 +94,7 @@ impl IdempotencyChecker {
                 Some(_) => (false, is_reused),
                 None => (true, applied == Applied::Command && !is_reused),
             };
-        // A message that a limit has rejected leaves its key free.
-        let is_limited = matches!(events, [Event::Rejected(event)] if event.template == publish_codec::SBE_TEMPLATE_ID
-            && [RejectReason::RateExceeded, RejectReason::Killed, RejectReason::UserDisabled].contains(&event.reason));
-        if is_first_use && !is_limited {
+        if is_first_use && !is_limited(events) {
             let outcome = Outcome::of(seq, frame.time_ns, 0, events);
             let until_ns = frame.time_ns + if origin.key_life() == 0 { KEY_LIFE_NS } else { origin.key_life() };
             self.originals.insert(key, OriginalCommand { until_ns, body: body.to_vec(), outcome });
@@ -121,6 +132,13 @@ impl IdempotencyChecker {
         }
         Err(format!("at seq {seq} session {session} has {actual:?}, but its gateway set {expected:?}"))
     }
+}
+
+/// Returns true for a message that a limit has rejected. It leaves its key and its output number free.
+fn is_limited(events: &[Event]) -> bool {
+    use RejectReason::{CustomerFrozen, Killed, RateExceeded, UserDisabled};
+    matches!(events, [Event::Rejected(event)] if event.template == publish_codec::SBE_TEMPLATE_ID
+        && [RateExceeded, Killed, UserDisabled, CustomerFrozen].contains(&event.reason))
 }
 
 /// Splits a body into the command and the origin after its root block. The command keeps the bytes after the origin:
