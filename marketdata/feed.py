@@ -5,13 +5,14 @@ from collections.abc import Callable
 from contextlib import ExitStack
 
 from seriatim._common.log import Log
-from seriatim.aeron import Aeron, ClosedError
+from seriatim.aeron import Aeron, Channel, ClosedError, Counter
 from seriatim.errors import ServiceTaken
 from seriatim.marketdata.outbox import open_stream, outbox_of
 from seriatim.marketdata.price_history import HistorySender
 from seriatim.marketdata.replica import MarketReplica
 from seriatim.marketdata.request_service import RequestService
 from seriatim.marketdata.requester import PacketHistory
+from seriatim.marketdata.send_progress import SendProgress
 from seriatim.marketdata.settings import MARKET_STREAM, REQUEST_STREAM, SNAPSHOT_STREAM, PublisherConfig
 from seriatim.marketdata.snapshot_cycle import SnapshotCycle
 from seriatim.metrics.counters import PUBLISHER
@@ -51,7 +52,9 @@ class Feed:
         sources: tuple[MarketReplica, PacketHistory],
     ) -> None:
         self._market, self._history = sources
-        self.outboxes = [outbox_of(open_stream(aeron, stack, channel, MARKET_STREAM)) for channel in config.channels]
+        self._streams = [open_stream(aeron, stack, channel, MARKET_STREAM) for channel in config.channels]
+        self._senders: list[SendProgress] = []
+        self.outboxes = [outbox_of(stream) for stream in self._streams]
         """The streams of public messages, on which the thread that executes the log sends."""
         snapshots = [open_stream(aeron, stack, channel, SNAPSHOT_STREAM) for channel in config.channels]
         self._snapshot_cycles = [SnapshotCycle(stream, config.snapshot_interval_s) for stream in snapshots]
@@ -64,11 +67,17 @@ class Feed:
         """
         self._counters = aeron.add_counters(MARKET_COUNTER_TYPE_ID, COUNTERS, cluster_id)
 
+    def watch_senders(self, aeron: Aeron, published_seq: Callable[[], int], add_counter: Callable[[], Counter]) -> None:
+        """Extend the publisher's back pressure to the sending of its UDP streams; see `SendProgress`."""
+        streams = [stream for stream in self._streams if Channel.parse(stream.channel).media == "udp"]
+        self._senders = [SendProgress(aeron, stream, published_seq, add_counter) for stream in streams]
+
     def until_due_s(self, backoff_s: float) -> float:
         """The time until `do_work` has more to send; `backoff_s` under back pressure."""
         if self._requests.has_unsent or any(sender.has_unsent for sender in self._history_senders):
             return backoff_s
-        return math.inf if self.is_stalled else min(cycle.until_due_s(backoff_s) for cycle in self._snapshot_cycles)
+        cycles_s = math.inf if self.is_stalled else min(cycle.until_due_s(backoff_s) for cycle in self._snapshot_cycles)
+        return min([cycles_s, *(sender.until_due_s for sender in self._senders)])
 
     def do_work(self) -> bool:
         """Send snapshots and responses. Return True if there was any work."""
@@ -77,6 +86,8 @@ class Feed:
             outbox.flush()
             if outbox.has_failed:
                 raise ClosedError("Aeron has closed a stream of the feed")
+        for progress in self._senders:
+            progress.poll()
         if not self.is_stalled:
             worked |= sum(cycle.poll(self._market) for cycle in self._snapshot_cycles) > 0
             worked |= sum(sender.poll(self._market) for sender in self._history_senders) > 0

@@ -1,9 +1,11 @@
 """A receiver's line to one publisher: its streams of public messages, snapshots, requests and responses."""
 
+import math
 import os
 import time
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
+from pathlib import Path
 
 from seriatim._core.marketdata import LineReader, close_on_loss
 from seriatim._core.route import response_channel
@@ -32,10 +34,15 @@ from seriatim.schemas import MarketRequest, MarketRequestEnd, MarketRequestKind
 
 SILENCE_S = 2.0
 """A publisher counts as lost after this much silence. By default it sends at least every tenth of a second."""
+BUSY_MESSAGES, OVERRUN_S = 4_096, 0.5
+"""A line that has just advanced by this many messages counts as overrun after this much silence."""
 POLLS_MAX = 16
 """Maximum batches per stream and duty cycle, so that a receiver that lags still serves its other streams."""
 TERM_BYTES = 64 << 10
 """The term length of the request stream. Requests are few and small."""
+RECEIVE_BUFFER_LIMIT = Path("/proc/sys/net/core/rmem_max")
+WINDOW_BYTES_MIN, WINDOW_BYTES_MAX = 256 << 10, 2 << 20
+"""The useful windows: from twice Aeron's default, to half of the feed's term."""
 REFUSALS = MarketRequestEnd.GONE, MarketRequestEnd.FAILED, MarketRequestEnd.UNSUPPORTED_VERSION
 
 
@@ -46,7 +53,18 @@ def subscriber_channel(uri: str) -> Channel:
     """
     channel = with_eviction(Channel.parse(uri)).with_defaults(tether=False)
     if "control" in channel.parameters and "endpoint" not in channel.parameters:
-        return channel.with_defaults(**Channel.parse(response_channel(uri)).parameters)
+        return _with_window(channel).with_defaults(**Channel.parse(response_channel(uri)).parameters)
+    return channel
+
+
+def _with_window(channel: Channel) -> Channel:
+    """Enlarge the window of a channel that has its own socket, as far as the kernel buffers it. With Aeron's default, a
+    round trip of 30 ms limits the feed to that of 20,000 orders/s.
+    """
+    with suppress(OSError):
+        size = min(int(RECEIVE_BUFFER_LIMIT.read_text()), WINDOW_BYTES_MAX)
+        if size >= WINDOW_BYTES_MIN and channel.parameters.keys().isdisjoint(("rcv-wnd", "so-rcvbuf")):
+            return channel.with_defaults(receiver_window_bytes=size, socket_rcvbuf_bytes=size)
     return channel
 
 
@@ -89,7 +107,8 @@ class Line:
             self.join_snapshots()
             stack.callback(self.leave_snapshots)
             self._stack = stack.pop_all()
-        self._correlation_id = 0
+        self._correlation_id = self._busy_number = 0
+        self._busy_at = -math.inf
         self._is_open = True
         self.has_refused = False
         """True if the publisher cannot retransmit what was requested last."""
@@ -134,10 +153,22 @@ class Line:
             self._request_stack.close()
             self._request_stack.push(stack.pop_all())
 
-    def check_flows(self) -> bool:
-        """Replace a lost request flow. Return False if the whole line must be replaced, because an address has changed
-        or the feed's flow is lost. A driver keeps sending to a flow's first address, which a NAT may have dropped.
+    def _is_overrun(self, polled_at: float) -> bool:
+        """True if a busy stream has fallen silent. A publisher keeps the pace of its fastest UDP receiver, and the image
+        of one that is half a term behind gets nothing more, until Aeron times it out after seconds.
         """
+        if self.next_number >= self._busy_number + BUSY_MESSAGES:
+            self._busy_number, self._busy_at = self.next_number, self.reader.received_at
+        was_busy = self.reader.received_at - self._busy_at < OVERRUN_S
+        return was_busy and polled_at - self.reader.received_at > OVERRUN_S and "control" in self.channel.parameters
+
+    def check_flows(self, polled_at: float) -> bool:
+        """Replace a lost request flow. Return False if the whole line must be replaced, because an address has changed
+        or the feed's flow is lost or overrun. A driver keeps sending to a flow's first address, which a NAT may have
+        dropped. `polled_at` is the time of the last poll.
+        """
+        if self._is_overrun(polled_at):
+            return False
         has_feed = self.is_live or _unless_closed(self._messages, lambda: self._messages.is_connected)
         if has_feed or "control" not in self.channel.parameters:  # an endpoint is bound, so it has nothing to try
             self._lookups.feed.confirm()

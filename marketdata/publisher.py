@@ -223,9 +223,10 @@ class Publisher(LogBuilder[Feed]):
         self._opener = FeedOpener(config, cluster_id, lambda: (self._market, self))
 
     def _open_service(self, aeron: Aeron, stack: ExitStack) -> Feed:
+        feed = self._opener(aeron, stack)
         if self.config.back_pressure:
             self._request_back_pressure(aeron, stack, self._sharing.set_seq_counter)
-        feed = self._opener(aeron, stack)
+            feed.watch_senders(aeron, lambda: self._seq, lambda: self._add_reader_counter(aeron))
         stack.callback(self._output.set_outboxes, [])
         self._output.set_outboxes(feed.outboxes)
         return feed

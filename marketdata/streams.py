@@ -45,7 +45,7 @@ class ReceiverStreams:
         """The time at which `do_work` is due, unless something arrives earlier."""
         self._unopened, self._indices = [LineLookups(each) for each in channels], count()
         self._refusals: dict[ReceiverChannels, Exception] = {}
-        self._reopen_at = 0.0
+        self._reopen_at = self._polled_at = 0.0
         self._open_first_lines()
         self._recovery = GapRecovery(books, self.lines, requests_sent, gap_max)
         self._rejoin = RejoinPolicy()
@@ -66,7 +66,7 @@ class ReceiverStreams:
         """Open the missing lines, replace the outdated ones, and rejoin after an eviction. Waits for the driver, but
         for no name lookup.
         """
-        working = [line.channels for line in self.lines if line.check_flows()]
+        working = [line.channels for line in self.lines if line.check_flows(self._polled_at)]
         if time.monotonic() >= self._reopen_at:
             covered = working + [each.channels for each in self._unopened]
             self._unopened += [LineLookups(each) for each in self._channels if each not in covered]
@@ -126,7 +126,7 @@ class ReceiverStreams:
 
     def do_work(self) -> bool:
         """Apply received packets and request missing ones. Return True if any arrived. Raises FeedChanged."""
-        now = time.monotonic()
+        now = self._polled_at = time.monotonic()
         if self._readers and (counts := poll_current(self._native_books, self._readers, now)):
             due_at = math.inf
         else:

@@ -18,7 +18,7 @@ from seriatim._aliases import with_member_aliases
 from seriatim._common.log import Log
 from seriatim._core.follower import Capture, SealedRecord
 from seriatim._core.node import READER_SEQ_TYPE_ID
-from seriatim.aeron import Aeron
+from seriatim.aeron import Aeron, Counter
 from seriatim.engine import EVENT
 from seriatim.errors import PositionGone, RecorderFailed
 from seriatim.journal import HistoryTruncated, JournalFull, JournalReader
@@ -184,9 +184,12 @@ class LogBuilder(ABC, Generic[S]):
 
     def _request_back_pressure(self, aeron: Aeron, stack: ExitStack, set_counter: Callable[[int], None]) -> None:
         """Show the node this service's progress until `stack` closes. `set_counter` is that of its follower."""
-        counter = aeron.add_counter(READER_SEQ_TYPE_ID, "reader seq", self._reader.meta.cluster_id)
+        counter = self._add_reader_counter(aeron)
         stack.callback(lambda _: set_counter(0), counter)  # keeps the counter alive until then
         set_counter(counter.address)
+
+    def _add_reader_counter(self, aeron: Aeron) -> Counter:
+        return aeron.add_counter(READER_SEQ_TYPE_ID, "reader seq", self._reader.meta.cluster_id)
 
     @property
     @abstractmethod

@@ -1,8 +1,11 @@
 """Light clients that trade, log on and read over Python, HTTP and FIX, and time each action."""
 
 import itertools
+import select
+import threading
 import time
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 
 from seriatim.engine import EventKind, NewOrder, Side
@@ -34,6 +37,9 @@ class Bystanders:
             self._post(price=str(10 + number))
             self._ask(self._firm, "D", order(f"resting {number}", 1, 1, str(20 + number), "ELM") | {59: 1}, "8")
         self._receiver.wait_until_current(TIMEOUT_S)
+        self._receiver_lock, self._is_over = threading.Lock(), threading.Event()
+        stack.enter_context(ThreadPoolExecutor(1)).submit(self._receive)
+        stack.callback(self._is_over.set)
 
     @property
     def actions(self) -> dict[str, list[tuple[str, Callable[[], object]]]]:
@@ -89,7 +95,6 @@ class Bystanders:
         for view in self.views.values():
             while view(1) != [(price, 1)]:
                 assert time.monotonic() < deadline
-                self._drain()
                 time.sleep(0.005)
 
     @property
@@ -97,24 +102,20 @@ class Bystanders:
         """Each view's best bids in ELM, up to a depth."""
         return {"receiver": self._receiver_bids, "HTTP": self._http_bids, "FIX": self._fix_bids}
 
-    def pause(self, seconds: float) -> None:
-        """Wait in the thread of the market data, whose receiver must keep polling."""
-        deadline = time.monotonic() + seconds
-        while time.monotonic() < deadline:
-            self._drain()
-            time.sleep(0.005)
-
-    def _drain(self) -> None:
-        deadline = time.monotonic() + 0.05
-        while len(self._receiver.poll()) and time.monotonic() < deadline:
-            pass
+    def _receive(self) -> None:
+        while not self._is_over.is_set():
+            select.select([self._receiver], [], [], 0.1)
+            with self._receiver_lock:
+                self._receiver.poll()
+            time.sleep(0.001)  # lets the other threads take the lock
 
     def _receiver_bids(self, depth: int) -> Levels:
-        self._drain()
-        return [(int(row["price"]), int(row["quantity"])) for row in self._receiver.levels(ELM, Side.BUY, depth)]
+        with self._receiver_lock:
+            levels = self._receiver.levels(ELM, Side.BUY, depth)
+        return [(int(row["price"]), int(row["quantity"])) for row in levels]
 
     def _http_bids(self, depth: int) -> Levels:
-        book = self._venue.request("GET", f"/instruments/ELM/book?depth={depth}")
+        book = self._venue.request("GET", f"/instruments/ELM/book?depth={depth}", statuses=(200, 503))  # withdrawn
         return [(int(price), int(quantity)) for price, quantity in book.get("bids", ())]
 
     def _fix_bids(self, depth: int) -> Levels:

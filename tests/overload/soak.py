@@ -26,7 +26,7 @@ from tests.waiting import wait_for
 
 PAUSE_S = 0.05
 """Time between two actions of one bystander."""
-DEPTH = 100
+DEPTH, WINDOW = 100, 65_536
 PAYLOAD = bytes(256)
 
 
@@ -42,6 +42,9 @@ def flood(venue: Venue, kind: str, seconds: float) -> tuple[int, float]:
             if not len(client.poll()):
                 client.wait(1)
         began = time.monotonic()
+        while kind == "orders" and client.next_number - 1 - client.answered >= WINDOW:  # no command can be sent
+            client.wait(1)
+            client.poll()
         client.call(MassCancel())
         return client.answered, time.monotonic() - began
 
@@ -57,7 +60,7 @@ def observe(bystanders: Bystanders, is_over: Callable[[], bool]) -> dict[str, li
             began_ns = time.monotonic_ns()
             action()
             samples[name].append(time.monotonic_ns() - began_ns)
-            (bystanders.pause if thread == "market data" else time.sleep)(PAUSE_S * (10 if thread == "logons" else 1))
+            time.sleep(PAUSE_S * (10 if thread == "logons" else 1))
 
     with ThreadPoolExecutor(len(bystanders.actions)) as threads:
         list(threads.map(repeat, bystanders.actions))

@@ -49,12 +49,12 @@ class Venue:
     def receiver(self) -> Receiver:
         return Receiver(aeron_dir=self.aeron_dir, cluster=self.cluster_file)
 
-    def request(self, method: str, path: str, body: Any = None) -> Any:
-        """Send a request on a new connection, and return the JSON of its response, which must be a success."""
+    def request(self, method: str, path: str, body: Any = None, statuses: tuple[int, ...] = (200, 201)) -> Any:
+        """Send a request on a new connection, and return the JSON of its response."""
         with closing(HTTPConnection("127.0.0.1", self.ports["http"], timeout=TIMEOUT_S)) as connection:
             connection.request(method, path, body and json.dumps(body), {"Authorization": f"Bearer {self.api_key}"})
             response = connection.getresponse()
-            assert response.status in (200, 201), response.read()
+            assert response.status in statuses, response.read()
             return json.load(response)
 
     def firm(self, sender: str, port: str = "fix") -> FixClient:
