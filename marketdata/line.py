@@ -154,8 +154,8 @@ class Line:
             self._request_stack.push(stack.pop_all())
 
     def _is_overrun(self, polled_at: float) -> bool:
-        """True if a busy stream has fallen silent. A publisher keeps the pace of its fastest UDP receiver, and the image
-        of one that is half a term behind gets nothing more, until Aeron times it out after seconds.
+        """True if a busy stream has fallen silent. A publisher keeps the pace of its fastest UDP receiver. The image of
+        one that is half a term behind gets nothing more, until Aeron times it out after seconds.
         """
         if self.next_number >= self._busy_number + BUSY_MESSAGES:
             self._busy_number, self._busy_at = self.next_number, self.reader.received_at

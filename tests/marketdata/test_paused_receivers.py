@@ -81,6 +81,30 @@ def test_an_idle_receiver_is_evicted_once_and_then_gets_every_message(uri: str, 
             listener.check_complete(venue)
 
 
+@pytest.mark.system
+def test_an_overrun_receiver_replaces_its_line_before_aeron_times_it_out(tmp_path: Path, aeron_dir: str):
+    channel = f"aeron:udp?term-length=1m|control=127.0.0.1:{free_port()}|control-mode=dynamic"
+    with market(tmp_path, aeron_dir, "--channel", channel) as venue, ExitStack() as stack:
+        paused, reading = (
+            stack.enter_context(Receiver(channel, requests="aeron:ipc", aeron_dir=aeron_dir)) for _ in range(2)
+        )
+        venue.check(reading)
+        wait_for((listener := Listener(paused)).poll)
+        while reading.feed_state.next_number < 30_000:
+            venue.trade(1_000, seed=venue.next_id)
+            venue.check(reading)
+        (line,), was_connected = paused._streams.lines, []
+
+        def is_replaced() -> bool:
+            was_connected.append(not line.is_evicted)
+            listener.poll()
+            return line not in paused._streams.lines
+
+        wait_for(is_replaced)
+        assert was_connected[-1]
+        listener.check_complete(venue)
+
+
 def miss_messages(venue: PublishingVenue, commands: int) -> None:
     venue.publisher.kill()
     venue.trade(commands)

@@ -7,6 +7,7 @@ import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
+from functools import partial
 
 from seriatim.engine import EventKind, NewOrder, Side
 from seriatim.gateways.fix.client import FixClient
@@ -49,7 +50,7 @@ class Bystanders:
             "HTTP": [("HTTP order", self.http_order), ("HTTP read", self.http_orders)],
             "FIX": [("FIX order", self.fix_order), ("FIX read", self.fix_orders)],
             "logons": [("Python logon", self.python_logon), ("FIX logon", self.fix_logon)],
-            "market data": [("market data", self.await_new_bid)],
+            "market data": [(f"{name} book", partial(self.await_new_bid, name)) for name in self.views],
         }
 
     def python_order(self) -> None:
@@ -88,12 +89,12 @@ class Bystanders:
                 pass
         self._seller.call(NewOrder(next(self._ids), 1, Side.SELL, quantity=1, price=9, time_in_force=3))
 
-    def await_new_bid(self) -> None:
-        """Raise the best bid, and wait until the receiver, HTTP and FIX all show that."""
+    def await_new_bid(self, *names: str) -> None:
+        """Raise the best bid, and wait until these views show that."""
         price, deadline = next(self._markers), time.monotonic() + TIMEOUT_S
         self._marker.call(NewOrder(price, ELM, Side.BUY, quantity=1, price=price))
-        for view in self.views.values():
-            while view(1) != [(price, 1)]:
+        for name in names:
+            while self.views[name](1) != [(price, 1)]:
                 assert time.monotonic() < deadline
                 time.sleep(0.005)
 

@@ -77,7 +77,7 @@ def report(title: str, samples: dict[str, list[int]]) -> None:
 
 def check_views(venue: Venue, bystanders: Bystanders) -> None:
     """Compare each view's book with the journal's. The reads of a bystander's orders check themselves."""
-    bystanders.await_new_bid()
+    bystanders.await_new_bid(*bystanders.views)
     journal = next(venue.folder.glob("**/meta.lmdb")).parent
 
     def recorded() -> list[tuple[int, int]]:
