@@ -34,8 +34,10 @@ from seriatim.schemas import MarketRequest, MarketRequestEnd, MarketRequestKind
 
 SILENCE_S = 2.0
 """A publisher counts as lost after this much silence. By default it sends at least every tenth of a second."""
-BUSY_MESSAGES, OVERRUN_S = 4_096, 0.5
-"""A line that has just advanced by this many messages counts as overrun after this much silence."""
+OVERRUNS_COUNTER_ID = 13
+"""The driver's system counter "Flow control over runs": packets that it has dropped as too far ahead of a reader."""
+OVERRUN_S = 0.5
+"""A line counts as overrun after this much silence, if that counter rises meanwhile."""
 POLLS_MAX = 16
 """Maximum batches per stream and duty cycle, so that a receiver that lags still serves its other streams."""
 TERM_BYTES = 64 << 10
@@ -107,8 +109,7 @@ class Line:
             self.join_snapshots()
             stack.callback(self.leave_snapshots)
             self._stack = stack.pop_all()
-        self._correlation_id = self._busy_number = 0
-        self._busy_at = -math.inf
+        self._correlation_id, self._overruns = 0, math.inf
         self._is_open = True
         self.has_refused = False
         """True if the publisher cannot retransmit what was requested last."""
@@ -154,13 +155,13 @@ class Line:
             self._request_stack.push(stack.pop_all())
 
     def _is_overrun(self, polled_at: float) -> bool:
-        """True if a busy stream has fallen silent. A publisher keeps the pace of its fastest UDP receiver. The image of
-        one that is half a term behind gets nothing more, until Aeron times it out after seconds.
+        """A publisher keeps the pace of its fastest UDP receiver. The image of one that is half a term behind gets
+        nothing more, until Aeron times it out after seconds.
         """
-        if self.next_number >= self._busy_number + BUSY_MESSAGES:
-            self._busy_number, self._busy_at = self.next_number, self.reader.received_at
-        was_busy = self.reader.received_at - self._busy_at < OVERRUN_S
-        return was_busy and polled_at - self.reader.received_at > OVERRUN_S and "control" in self.channel.parameters
+        if "control" not in self.channel.parameters:
+            return False
+        earlier, (self._overruns,) = self._overruns, self._aeron.counters.values([OVERRUNS_COUNTER_ID])
+        return self._overruns > earlier and self.next_number > 0 and polled_at - self.reader.received_at > OVERRUN_S
 
     def check_flows(self, polled_at: float) -> bool:
         """Replace a lost request flow. Return False if the whole line must be replaced, because an address has changed
@@ -197,6 +198,11 @@ class Line:
     def has_request_channel(self) -> bool:
         """True if the line has a request channel."""
         return self._requests is not None
+
+    @property
+    def takes_requests(self) -> bool:
+        """True if a publisher is subscribed to the line's requests."""
+        return self._requests is not None and self._requests.is_connected
 
     @property
     def is_live(self) -> bool:

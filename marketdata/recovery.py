@@ -18,6 +18,10 @@ GAPS_MAX = 32
 """Maximum number of gaps requested at a time."""
 GIVE_UP_S = 3.0
 """A gap is abandoned after this long without progress, while a publisher that has it is live."""
+BUSY_FACTOR = 20
+"""A receiver without `gap_max` waits this many times longer if a publisher gets its requests. One that serves too many
+others drops them.
+"""
 POLL_INTERVAL_MAX_S = 0.25
 """No more than this counts between two polls: the rest is the receiver's own pause."""
 SNAPSHOT_RETRY_S = 1.0
@@ -66,7 +70,7 @@ class GapRecovery:
         servers = [line for line in ahead if line.has_request_channel and not line.has_refused]
         if not any(line.is_live for line in ahead):  # there would be no snapshot either, so giving up gains nothing
             self._stalled_s = 0.0
-        elif (is_retry_due and self._stalled_s > GIVE_UP_S) or self._is_unrecoverable(has_server=bool(servers)):
+        elif (is_retry_due and self._has_waited_out(servers)) or self._is_unrecoverable(has_server=bool(servers)):
             self._books.skip_gap()
             self._end_gap()
             return
@@ -78,6 +82,10 @@ class GapRecovery:
             if self._requested_until <= first_missing and not (is_retry_due or line.awaits_response):
                 self._page_end = first_missing + MESSAGES_PER_REQUEST_MAX
             self._request_page(line)
+
+    def _has_waited_out(self, servers: list[Line]) -> bool:
+        may_be_busy = self._gap_max is None and any(line.takes_requests for line in servers)
+        return self._stalled_s > GIVE_UP_S * (BUSY_FACTOR if may_be_busy else 1)
 
     def _is_unrecoverable(self, *, has_server: bool) -> bool:
         may_still_arrive = any(line.is_live and line.next_number <= self._first_missing for line in self._lines)

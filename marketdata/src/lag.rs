@@ -3,7 +3,9 @@
 //! A publisher measures it on its own clock and reports it with each heartbeat. A receiver adds the time that has
 //! passed on its own. No two clocks are compared, and the log's timestamps play no part.
 
-use crate::limits::{LAG_MARK_INTERVAL_NS, LAG_MARKS_MAX};
+use crate::limits::{
+    CLOCK_DRIFT_DIVISOR, LAG_MARK_INTERVAL_NS, LAG_MARKS_MAX, LIGHT_FEED_INTERVAL_NS, LIGHT_FEED_MESSAGES,
+};
 use crate::packet::{HEADER_BYTES, Packet, fields_of};
 use messages::message_header_codec::ENCODED_LENGTH;
 use messages::{ReadBuf, feed_lag_codec};
@@ -99,14 +101,26 @@ impl LagReport {
 
 /// Converts one publisher's reports to the receiver's clock.
 ///
-/// A report may have waited for a receiver that was busy or paused. Its arrival is therefore estimated from that of the
-/// previous one and the interval between them. It lies after the stream was last seen empty, which bounds the error
-/// from a publisher's clock that drifts, stops or starts again.
+/// A report may have waited on its way: for a receiver that was busy or paused, or behind packets that a window or a
+/// slow link held back. The quickest report so far therefore sets the offset between the two clocks. A later report
+/// can raise that offset only as fast as clocks drift, or while the feed is too light to have a queue.
 #[derive(Debug, Default)]
 pub struct ReportClock {
     empty_ns: i64,
-    /// The publisher's clock in the previous report, and the arrival of that report.
-    previous: Option<(i64, i64)>,
+    /// The previous report, and its arrival had it not waited.
+    previous: Option<(Reading, i64)>,
+    /// The report that began the interval over which the feed's volume is measured.
+    interval_start: Reading,
+    /// True once a report was awaited. Those before it may be a backlog of any age.
+    is_synchronised: bool,
+}
+
+/// Both clocks and the feed's end when a report was read.
+#[derive(Clone, Copy, Debug, Default)]
+struct Reading {
+    now_ns: i64,
+    uptime_ns: i64,
+    number: u64,
 }
 
 impl ReportClock {
@@ -123,11 +137,33 @@ impl ReportClock {
             return (packet.next_number() >= next_number).then_some(now_ns);
         }
         let LagReport { lag_ns, uptime_ns } = (packet.count == 0).then(|| LagReport::read(message))??;
-        let expected_ns = self.previous.map_or(now_ns, |(previous_ns, arrival_ns)| {
-            arrival_ns.saturating_add(uptime_ns.saturating_sub(previous_ns))
-        });
-        let arrival_ns = expected_ns.max(self.empty_ns).min(now_ns);
-        self.previous = Some((uptime_ns, arrival_ns));
-        Some(arrival_ns.saturating_sub(lag_ns))
+        let arrival_ns = self.arrival_ns(Reading { now_ns, uptime_ns, number: packet.next_number() });
+        self.is_synchronised.then(|| arrival_ns.saturating_sub(lag_ns))
+    }
+
+    fn arrival_ns(&mut self, reading: Reading) -> i64 {
+        let Reading { now_ns, uptime_ns, .. } = reading;
+        let Some((previous, previous_ns)) = self.previous.filter(|(it, _)| it.uptime_ns <= uptime_ns) else {
+            (self.previous, self.interval_start, self.is_synchronised) = (Some((reading, now_ns)), reading, false);
+            return now_ns;
+        };
+        let elapsed_ns = uptime_ns.saturating_sub(previous.uptime_ns);
+        let expected_ns = previous_ns.saturating_add(elapsed_ns);
+        self.is_synchronised |= self.empty_ns >= previous.now_ns && expected_ns - now_ns < elapsed_ns / 4;
+        let rise_ns_max = if self.has_no_queue(reading) { i64::MAX } else { elapsed_ns / CLOCK_DRIFT_DIVISOR };
+        let arrival_ns = self.empty_ns.clamp(expected_ns, expected_ns.saturating_add(rise_ns_max)).min(now_ns);
+        self.previous = Some((reading, arrival_ns));
+        arrival_ns
+    }
+
+    /// Returns true at the end of an interval in which the reports kept arriving, with few messages between them.
+    fn has_no_queue(&mut self, reading: Reading) -> bool {
+        let elapsed_ns = self.empty_ns - self.interval_start.now_ns;
+        if elapsed_ns < LIGHT_FEED_INTERVAL_NS {
+            return false;
+        }
+        let start = std::mem::replace(&mut self.interval_start, reading);
+        let has_kept_pace = reading.uptime_ns.saturating_sub(start.uptime_ns) >= elapsed_ns / 2;
+        has_kept_pace && reading.number.saturating_sub(start.number) < LIGHT_FEED_MESSAGES
     }
 }

@@ -26,6 +26,14 @@ pub const LAG_MARK_INTERVAL_NS: i64 = 20_000_000;
 /// Capacity for the marks from which a lag is measured: 20 s at full resolution. A longer lag is overestimated.
 pub const LAG_MARKS_MAX: usize = 1_024;
 
+/// A publisher's clock may be slower than a receiver's by one part in this many. NTP slews each by up to 0.05 %.
+pub const CLOCK_DRIFT_DIVISOR: i64 = 200;
+
+/// A feed has no queue if it delivers fewer messages within this time than fit into Aeron's default window.
+pub const LIGHT_FEED_INTERVAL_NS: i64 = 1_000_000_000;
+/// See [`LIGHT_FEED_INTERVAL_NS`].
+pub const LIGHT_FEED_MESSAGES: u64 = 1_500;
+
 /// Pause between two computations of an auction's indication, per displayed order in all books. Computing takes up to
 /// 30 ns per order, so auctions use at most 3 % of a publisher's time.
 pub const INDICATION_NS_PER_ORDER: i64 = 1_000;

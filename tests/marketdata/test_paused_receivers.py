@@ -1,5 +1,6 @@
 """A receiver that is not polled stays out of the others' way, and afterwards gets every message."""
 
+import signal
 import time
 from contextlib import ExitStack
 from pathlib import Path
@@ -9,6 +10,7 @@ import pytest
 from seriatim.aeron import CncFile
 from seriatim.errors import ConfigError
 from seriatim.marketdata import Receiver, recovery, requester
+from seriatim.marketdata.line import Line
 from seriatim.marketdata.outbox import RESTING_TIMEOUT_NS
 from seriatim.marketdata.rejoin import DELAY_MAX_S, DELAY_MIN_S, PAUSE_S, STEADY_S, RejoinPolicy
 from seriatim.marketdata.settings import MARKET_STREAM
@@ -105,6 +107,22 @@ def test_an_overrun_receiver_replaces_its_line_before_aeron_times_it_out(tmp_pat
         listener.check_complete(venue)
 
 
+@pytest.mark.system
+def test_a_line_that_is_only_silent_is_kept(tmp_path: Path, aeron_dir: str):
+    channel = f"aeron:udp?control=127.0.0.1:{free_port()}|control-mode=dynamic"
+    with (
+        market(tmp_path, aeron_dir, "--channel", channel) as venue,
+        Receiver(channel, requests="aeron:ipc", aeron_dir=aeron_dir) as receiver,
+    ):
+        (line,) = receiver._streams.lines
+        venue.trade(5_000)
+        venue.check(receiver)
+        venue.publisher.process.send_signal(signal.SIGSTOP)
+        wait_for(lambda: receiver.poll() is None or receiver.is_silent)
+        venue.publisher.process.send_signal(signal.SIGCONT)
+        assert receiver._streams.lines == [line]
+
+
 def miss_messages(venue: PublishingVenue, commands: int) -> None:
     venue.publisher.kill()
     venue.trade(commands)
@@ -130,3 +148,19 @@ def test_a_gap_of_many_pages_is_filled_although_the_receiver_pauses(
         assert max(map(len, listener.numbers)) < 3 * PAGE
         venue.check(impatient)
         assert impatient.feed_state.counts["skipped"] == 1
+
+
+@pytest.mark.system
+def test_a_receiver_outwaits_a_publisher_that_drops_its_requests(tmp_path: Path, aeron_dir: str, monkeypatch):
+    monkeypatch.setattr(recovery, "GIVE_UP_S", 0.5)
+    with market(tmp_path, aeron_dir) as venue, Receiver(aeron_dir=aeron_dir) as receiver:
+        venue.trade(100)
+        venue.check(receiver)
+        listener = Listener(receiver)
+        with monkeypatch.context() as dropping:
+            dropping.setattr(Line, "request", lambda *_: True)
+            miss_messages(venue, 100)
+            wait_for(lambda: listener.poll() is None or receiver.feed_state.gap)
+            deadline = time.monotonic() + 3 * recovery.GIVE_UP_S
+            wait_for(lambda: listener.poll() is None or time.monotonic() > deadline)
+        listener.check_complete(venue)

@@ -9,8 +9,12 @@ use proptest::prelude::*;
 const MS: i64 = 1_000_000;
 
 fn heartbeat(lag_ms: i64, uptime_ms: i64) -> [u8; HEARTBEAT_BYTES] {
+    heartbeat_at(100, lag_ms, uptime_ms)
+}
+
+fn heartbeat_at(number: u64, lag_ms: i64, uptime_ms: i64) -> [u8; HEARTBEAT_BYTES] {
     let mut bytes = [0; HEARTBEAT_BYTES];
-    Packetizer::resumed(7, 100, 0).heartbeat(bytes.first_chunk_mut().expect("a header"));
+    Packetizer::resumed(7, number, 0).heartbeat(bytes.first_chunk_mut().expect("a header"));
     LagReport { lag_ns: lag_ms * MS, uptime_ns: uptime_ms * MS }.write(&mut bytes);
     bytes
 }
@@ -64,21 +68,57 @@ proptest! {
     }
 }
 
+/// Returns the age of a report that a receiver has waited for.
+fn awaited_age_ms(clock: &mut ReportClock, number: u64, uptime_ms: i64, now_ms: i64) -> Option<i64> {
+    clock.on_empty(now_ms * MS);
+    end_time_ms(clock, &heartbeat_at(number, 0, uptime_ms), number, now_ms).map(|end_ms| now_ms - end_ms)
+}
+
+/// Returns a clock that has seen the uptime 777,000 at 5,000.
+fn synchronised_clock() -> ReportClock {
+    let mut clock = ReportClock::default();
+    assert_eq!(awaited_age_ms(&mut clock, 100, 776_900, 4_900), None);
+    assert_eq!(awaited_age_ms(&mut clock, 100, 777_000, 5_000), Some(0));
+    clock
+}
+
 #[test]
 fn reports_that_waited_for_a_paused_receiver_keep_their_age() {
-    let mut clock = ReportClock::default();
-    assert_eq!(end_time_ms(&mut clock, &heartbeat(30, 777_000), 100, 5_000), Some(4_970));
-    clock.on_empty(5_000 * MS);
-    assert_eq!(end_time_ms(&mut clock, &heartbeat(0, 777_100), 100, 65_000), Some(5_100));
+    let mut clock = synchronised_clock();
+    assert_eq!(end_time_ms(&mut clock, &heartbeat(30, 777_100), 100, 65_000), Some(5_070));
     assert_eq!(end_time_ms(&mut clock, &heartbeat(0, 836_950), 100, 65_000), Some(64_950));
 }
 
 #[test]
-fn a_jump_of_the_publishers_clock_misleads_by_one_poll_at_most() {
+fn a_backlog_at_the_first_poll_is_not_taken_for_the_present() {
     let mut clock = ReportClock::default();
-    for (now_ms, uptime_ms, expected_ms) in [(100, 9_000, 100), (200, 5, 190), (300, 9_000_000, 300)] {
-        clock.on_empty((now_ms - 10) * MS);
-        assert_eq!(end_time_ms(&mut clock, &heartbeat(0, uptime_ms), 100, now_ms), Some(expected_ms));
+    for report in 0..50 {
+        assert_eq!(awaited_age_ms(&mut clock, 100, 100 * report, 9_000 + report), None);
+    }
+    assert_eq!(awaited_age_ms(&mut clock, 100, 5_000, 9_149), Some(0));
+}
+
+#[test]
+fn reports_that_wait_behind_a_slow_link_or_an_outage_keep_their_age() {
+    let mut clock = synchronised_clock();
+    for report in 1..=50 {
+        let number = 100 + 1_000 * report as u64;
+        let age_ms = awaited_age_ms(&mut clock, number, 777_000 + 100 * report, 5_000 + 200 * report);
+        assert!(age_ms >= Some(99 * report), "{age_ms:?}");
+    }
+    assert!(awaited_age_ms(&mut synchronised_clock(), 100, 777_100, 9_100) > Some(3_990));
+}
+
+#[test]
+fn a_publishers_clock_may_drift_stop_or_jump() {
+    for (messages, interval_ms, jump_ms) in [(9_000, 1_001, 0), (9, 1_000, -900), (9, 1_000, -9_000), (9, 1_000, 9_000)]
+    {
+        let mut clock = synchronised_clock();
+        let ages = (1..=3_000).map(|report| {
+            let uptime_ms = 777_000 + jump_ms + 1_000 * report;
+            awaited_age_ms(&mut clock, 100 + messages * report as u64, uptime_ms, 5_000 + interval_ms * report)
+        });
+        assert!(Vec::from_iter(ages)[2..].iter().all(|age_ms| *age_ms == Some(0)), "{jump_ms}");
     }
 }
 
