@@ -46,6 +46,12 @@ _writer, _lock = _Writer(), threading.Lock()
 """The lock guards the writer and all limits."""
 
 
+def write_unless_blocked(emit: Callable[[], object]) -> bool:
+    """Have `emit` write to the terminal or a pipe. Return False instead if that is full."""
+    with _lock:
+        return _writer.write(emit)
+
+
 @dataclass(frozen=True, slots=True)
 class Rate:
     """The limit for each event: a burst, and then a steady rate. An exact repeat is left out for `repeat_s`."""

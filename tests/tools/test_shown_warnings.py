@@ -4,17 +4,28 @@ import json
 import os
 import subprocess
 import sys
+import threading
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
 from seriatim._common.log import Log
 from seriatim.gateways.tenant_funds import STRANDED
-from seriatim.tools.output.components import exit_line
+from seriatim.tools.output.components import exit_line, supervise
 from seriatim.venue.components import Component
-from seriatim.venue.log_relay import KINDS_MAX, PLAIN_FACTOR, TEXT_MAX, WARNINGS, WHOLE_LOG, FloodLimit, LogRelay
+from seriatim.venue.log_relay import (
+    KINDS_MAX,
+    PLAIN_FACTOR,
+    TEXT_MAX,
+    WARNINGS,
+    WHOLE_LOG,
+    FloodLimit,
+    LogRelay,
+    write_unless_blocked,
+)
 from seriatim.venue.supervisor.process import SupervisedProcess
-from tests.waiting import TIMEOUT_S
+from tests.waiting import TIMEOUT_S, wait_for
 
 Record = tuple[str, str, dict[str, Any]]
 FLOODED_SUPERVISOR = """
@@ -63,6 +74,17 @@ def test_a_childs_warnings_and_errors_are_shown_and_its_final_error_is_the_reaso
         ("error", "failed", {"component": "http"}),
         ("error", "Traceback", {"component": "http"}),
     ]
+
+
+def test_processes_are_polled_while_nobody_reads_the_supervisors_log(monkeypatch: pytest.MonkeyPatch):
+    is_read, rounds = threading.Event(), iter([False, False, True])
+    monkeypatch.setattr(Log, "handler", staticmethod(lambda *_: is_read.wait(TIMEOUT_S) or pytest.fail("it waited")))
+    exited = SimpleNamespace(poll=lambda: True, name="fix", exit_reason="killed")
+    try:
+        supervise([exited], None, lambda _: next(rounds), live_view=False, as_json=True)
+    finally:
+        is_read.set()
+        wait_for(lambda: write_unless_blocked(lambda: None))
 
 
 @pytest.mark.system

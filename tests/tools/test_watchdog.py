@@ -39,6 +39,7 @@ ctypes.CDLL(None).pthread_spin_lock(ctypes.byref(locked))
 with notifying():
     {}
 """
+BUSY_CHILD = "import os\\nparent = os.getppid()\\nos.nice(19)\\nwhile os.getppid() == parent: pass"
 Start = Callable[[str], SupervisedProcess]
 
 
@@ -65,6 +66,7 @@ def test_each_kind_of_freeze_ends_the_process_with_its_reason_and_its_stacks(sta
         ("beside(deadlock, 'seriatim-agent'); loop()", "thread 'seriatim-agent'", "deadlock"),
         ("time.sleep(0.5); beside(hold_gil); loop()", "GIL", "hold_gil"),
         ("time.sleep(0.5); beside(spin_with_gil); loop()", "GIL", "spin_with_gil"),
+        (f"subprocess.Popen([sys.executable, '-c', '{BUSY_CHILD}']); stop(); loop()", "stopped", "<module>"),
         ("stop(); loop()", "stopped", "<module>"),
     ]
     processes = [start(f"notify_serving(); {code}") for code, _, _ in cases]
@@ -73,6 +75,16 @@ def test_each_kind_of_freeze_ends_the_process_with_its_reason_and_its_stacks(sta
         assert reason in process.exit_reason()
         assert any(line.endswith(f" in {function}") for line in process.log), process.log
     assert (processes[-1].log[-1], processes[2].was_killed) == ("orderly exit", True)
+
+
+def test_a_child_that_outlives_the_process_does_not_hold_up_its_restart(start: Start, tmp_path: Path):
+    os.mkfifo(fifo := tmp_path / "fifo")
+    process = start(f"subprocess.Popen(['cat', '{fifo}']); sys.exit('last words')")
+    try:
+        assert process.exit_reason() == "last words"
+        assert not process._log_reader.is_alive()
+    finally:
+        os.close(os.open(fifo, os.O_WRONLY))
 
 
 def test_a_process_that_is_stopped_during_its_start_fails_to_start(start: Start):
@@ -92,12 +104,11 @@ def test_a_slow_process_is_left_alone(start: Start, tmp_path: Path):
     """The parent of a `vfork` waits uninterruptibly, as for a disk. Here it also holds the GIL."""
     os.mkfifo(fifo := tmp_path / "fifo")
     stall = f"os.posix_spawn('/bin/true', ['true'], {{}}, file_actions=[(os.POSIX_SPAWN_OPEN, 0, '{fifo}', 0, 0)])"
-    child = "import os\\nparent = os.getppid()\\nos.nice(19)\\nwhile os.getppid() == parent: pass"
     slow = {
         "a start that waits": start("deadlock()"),
         "a replay": start("notify_serving(); os.nice(10); compute()"),
         "a stalled disk": start(f"notify_serving(); time.sleep(0.5); {stall}; loop()"),
-        "a wait for a working child": start(f"notify_serving(); subprocess.run([sys.executable, '-c', '{child}'])"),
+        "a working child": start(f"notify_serving(); subprocess.run([sys.executable, '-c', '{BUSY_CHILD}'])"),
         "a store that is down": start("notify_serving(); beside(deadlock, 'sink'); loop()"),
     }
     try:

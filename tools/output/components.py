@@ -3,6 +3,7 @@
 import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
+from functools import partial
 
 from rich.console import Group
 from rich.live import Live
@@ -16,6 +17,7 @@ from seriatim.tools.output.tables import console, plain_table
 from seriatim.tools.top import rates
 from seriatim.venue.components import Component, warn
 from seriatim.venue.local_cluster import LeaderActivity
+from seriatim.venue.log_relay import write_unless_blocked
 
 log = Log("seriatim.up")
 
@@ -41,10 +43,14 @@ def supervise(
                 view.update(components)
                 continue
             for component in exited:
-                if as_json:
-                    log.error("a process has exited", reason=component.exit_reason, component=component.name)
-                else:
-                    warn(exit_line(component))
+                write_unless_blocked(partial(_report_exit, component, as_json=as_json))
+
+
+def _report_exit(component: Component, *, as_json: bool) -> None:
+    if as_json:
+        log.error("a process has exited", reason=component.exit_reason, component=component.name)
+    else:
+        warn(exit_line(component))
 
 
 class LiveView:
@@ -65,8 +71,9 @@ class LiveView:
         if shown == self._shown:
             self._sample_at = time.monotonic() + IDLE_REFRESH_S
             return
-        self._shown, self._sample_at = shown, 0.0
-        self._live.update(Group(tables[0], *exit_reasons(components), tables[1]), refresh=True)
+        group, self._sample_at = Group(tables[0], *exit_reasons(components), tables[1]), 0.0
+        if write_unless_blocked(partial(self._live.update, group, refresh=True)):
+            self._shown = shown
 
 
 def exit_line(component: Component) -> str:

@@ -22,6 +22,7 @@ from seriatim.venue.supervisor.watchdog import Watchdog
 READY_TIMEOUT_S = 120.0
 READY_POLL_S = 0.1
 STOP_TIMEOUT_S = 60.0
+REAP_CHECK_S = 1.0
 LOG_LINES_KEPT = 200
 LOG_TAIL_LINES = 8
 PIPE_BYTES = 1 << 16
@@ -143,6 +144,7 @@ class SupervisedProcess:
         """Send SIGTERM and wait. If the process does not exit in time, kill it and return False."""
         if self.process is not None:
             self.process.terminate()
+            self.process.send_signal(signal.SIGCONT)  # a stopped process would not handle it
             with suppress(subprocess.TimeoutExpired):
                 self.process.wait(timeout_s)
         exited = not self.is_running
@@ -218,18 +220,21 @@ class SupervisedProcess:
         return f"frozen: {freeze.reason}" if freeze else ""
 
     def _read_pipes(self, log: "_LineReader", reports: "_LineReader") -> None:
-        """Read until both pipes end; `--log-file` ends the log early. A report takes effect after the log lines that
-        the process wrote before it. The watchdog runs here too, so it judges no process whose pipes are not being read.
+        """Read until both pipes end, or until the process is reaped: its own children may keep them open. `--log-file`
+        ends the log early. A report takes effect after the log lines that the process wrote before it. The watchdog
+        runs here too, so it judges no process whose pipes are not being read.
         """
-        watchdog = self._current_watchdog
+        watchdog, process, is_reaped = self._current_watchdog, self.process, False
+        assert process is not None
         try:
-            while pipes := [pipe for pipe in (log, reports) if not pipe.has_ended]:
+            while not is_reaped and (pipes := [pipe for pipe in (log, reports) if not pipe.has_ended]):
                 poller = select.poll()
                 for pipe in pipes:
                     poller.register(pipe.descriptor, select.POLLIN)
-                poller.poll(None if watchdog is None else 1_000 * watchdog.poll())
+                poller.poll(1_000 * (REAP_CHECK_S if watchdog is None else min(watchdog.poll(), REAP_CHECK_S)))
+                is_reaped = process.returncode is not None
                 reported = reports.read()
-                for line in log.read():
+                for line in log.read(is_last=is_reaped):
                     self.log.append(line)
                     if self.on_log is not None:
                         self.on_log(line)
@@ -265,14 +270,16 @@ class _LineReader:
         os.set_blocking(descriptor, False)
         self.descriptor, self.has_ended, self._partial = descriptor, False, b""
 
-    def read(self) -> list[str]:
-        """Return the lines that have been completed since the last call."""
-        try:
+    def read(self, *, is_last: bool = False) -> list[str]:
+        """Return the lines that have been completed since the last call, and at the end also an incomplete one."""
+        data = b""
+        with suppress(BlockingIOError):
             data = os.read(self.descriptor, PIPE_BYTES)
-        except BlockingIOError:
-            return []
-        self.has_ended = not data
-        *lines, self._partial = (self._partial + (data or b"\n" * bool(self._partial))).split(b"\n")
+            self.has_ended = not data
+        *lines, self._partial = (self._partial + data).split(b"\n")
+        if self._partial and (is_last or self.has_ended):
+            lines.append(self._partial)
+            self._partial = b""
         return [line.decode(errors="replace").strip() for line in lines]
 
 

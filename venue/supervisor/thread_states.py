@@ -51,7 +51,8 @@ def _thread_states(pid: int) -> Iterator[str]:
             folder = f"/proc/{pid}/task/{thread_id}"
             if (thread := thread_state(pid, thread_id)) is not None:
                 yield UNINTERRUPTIBLE if FUSE_WAIT.search(_read(f"{folder}/wchan")) else thread.state
-            for child in _read(f"{folder}/children").split():
+            is_stopped = thread is not None and thread.state in STOPPED  # it does not wait for its children
+            for child in () if is_stopped else _read(f"{folder}/children").split():
                 yield from _thread_states(int(child))
 
 
