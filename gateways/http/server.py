@@ -32,6 +32,9 @@ from seriatim.metrics.counters import Counts
 
 log = Log("seriatim.http")
 
+WARNED_DROPS = "silent", "slow_consumer", "too_many_"
+"""The reasons for dropping a connection that can hit a proper client. Any scanner causes the others."""
+
 OnReloadable = Callable[[Callable[[HttpConfig], None]], None]
 
 
@@ -90,7 +93,8 @@ async def _run_startup_step(step: Callable[[], Awaitable[None]], ended: Callable
 
 def _log_drops(port: str, drops: list[tuple[int, str, str]]) -> None:
     for count, reason, address in drops:
-        log.info("connections dropped", port=port, why=reason, count=count, address=address)
+        write = log.warning if reason.startswith(WARNED_DROPS) else log.info
+        write("connections dropped", port=port, why=reason, count=count, address=address)
 
 
 async def _serve(

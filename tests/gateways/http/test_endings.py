@@ -71,6 +71,7 @@ def test_only_a_client_that_neither_sends_nor_reads_loses_its_orders(gateway: Ga
             assert time.monotonic() < deadline
         assert [live_prices(web, who) for who in paths] == [["49.00"]] * 3 + [[]]
         [drop] = drops(deployment.gateway, "main", "silent")
+        assert drop["level"] == "warning"
         assert (drop["count"], drop["address"]) == (1, "{}:{}".format(*silent.getsockname()))
         assert read_while_sending(silent, PONG).endswith((1011).to_bytes(2) + b"keepalive ping timeout")
 
@@ -98,6 +99,14 @@ def test_a_websocket_that_still_sends_gets_all_responses_before_a_close(gateway:
         client.sendall(last)
         received = read_while_sending(client, PONG)
     assert (received.count(b'"status":201'), received.endswith(close)) == (1_000, True)
+
+
+def test_a_half_close_discards_no_message(tmp_path: Path):
+    with http_venue(tmp_path) as (_, web), raw_websocket(web.port, "/trade", "alice") as client:
+        read_until(client, READY)
+        client.sendall(BASKET * 20 + Frame(Opcode.CLOSE, b"").serialize(mask=True))
+        client.shutdown(socket.SHUT_WR)
+        assert b"".join(iter(lambda: client.recv(1 << 16), b"")).endswith(b"\x88\x00")
 
 
 def test_a_shutdown_delivers_the_responses_of_a_client_that_still_sends(gateway: Gateway):

@@ -237,7 +237,11 @@ impl Client {
             }
             (None, Some(_)) => {}
         }
-        if stream.has_input_ended && (self.socket.is_some() || self.relay.is_some() || self.http.needs_input(stream)) {
+        let needs_input = match &self.socket {
+            Some(socket) => socket.needs_input,
+            None => self.relay.is_some() || self.http.needs_input(stream),
+        };
+        if stream.has_input_ended && needs_input {
             stream.close();
         }
         stream.control_flow();

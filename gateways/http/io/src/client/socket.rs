@@ -19,6 +19,8 @@ pub struct SocketClient {
     pub route: Option<Route>,
     /// The silence after which the client is pinged.
     pub(super) ping_ns: i64,
+    /// True if all complete messages of the input are decoded.
+    pub(super) needs_input: bool,
     codec: WebSocketCodec,
     /// Unprocessed messages, each with its time of arrival. `None` is a binary one.
     backlog: VecDeque<(Option<String>, i64)>,
@@ -34,6 +36,7 @@ impl SocketClient {
             is_receiving: false,
             route: None,
             ping_ns,
+            needs_input: true,
             codec: WebSocketCodec::with_sizes(READ_BUFFER_BYTES, BODY_BYTES_MAX),
             backlog: VecDeque::new(),
             backlog_bytes: 0,
@@ -66,11 +69,15 @@ impl SocketClient {
     /// Decodes one message. Returns false if it has to wait.
     fn decode(&mut self, stream: &mut Stream, now_ns: i64) -> bool {
         let is_full = self.backlog.len() >= READ_AHEAD_MESSAGES_MAX || self.backlog_bytes >= BODY_BYTES_MAX;
+        self.needs_input = false;
         if is_full || stream.is_closed || stream.is_write_paused {
             return false;
         }
         match self.codec.receive(&stream.input, &mut stream.consumed, &mut stream.output) {
-            Received::Nothing => return false,
+            Received::Nothing => {
+                self.needs_input = true;
+                return false;
+            }
             Received::Text(_) | Received::Binary if self.has_sent_close => {}
             Received::Text(text) => {
                 self.backlog_bytes += text.len();
