@@ -306,6 +306,11 @@ impl Client {
         self.handler.disconnect();
     }
 
+    /// Returns true if the end of its connection cancels its orders.
+    pub fn cancels_on_disconnect(&self) -> bool {
+        self.handler.cancels_on_disconnect()
+    }
+
     /// Returns the reason for which the gateway refused the logon or logged the client out.
     pub fn logout_reason(&self) -> Option<&str> {
         self.session.logout_reason()

@@ -198,7 +198,7 @@ impl<E: Environment> OrderConnection<E> {
                 Err(reason) => self.close_with(reason),
             },
         }
-        if self.close_reason.is_none() && self.transport.close_reason().is_some() && self.can_close(now_ns) {
+        if self.close_reason.is_none() && self.transport.close_reason().is_some() && self.can_close(shared, now_ns) {
             self.close_reason = self.transport.close_reason().map(Box::from);
         }
         has_more && self.close_reason.is_none()
@@ -206,13 +206,16 @@ impl<E: Environment> OrderConnection<E> {
 
     /// Returns true if a disconnected client's connection can be dropped without losing anything that it sent. Received
     /// messages are processed first, except a lone `Logon` that is still waiting for the session's history: the client
-    /// sends that again.
-    fn can_close(&mut self, now_ns: i64) -> bool {
+    /// sends that again. Nor does cancel on disconnect wait for a throttle; the next logon requests those messages.
+    fn can_close(&mut self, shared: &SharedState<E>, now_ns: i64) -> bool {
+        let is_throttled = self.slot().is_some_and(|slot| shared.venue.link.session(slot).awaits_credit());
         let input = self.transport.input();
         let is_lone_message = matches!(find(input), ScanResult::Message(first) if first.len() == input.len());
         self.client().is_none_or(|client| {
             client.disconnect();
-            (client.is_drained() && !client.can_resume_input(now_ns)) || (is_lone_message && client.is_new())
+            (client.is_drained() && !client.can_resume_input(now_ns))
+                || (is_lone_message && client.is_new())
+                || (is_throttled && client.cancels_on_disconnect())
         })
     }
 

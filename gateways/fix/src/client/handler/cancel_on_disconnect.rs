@@ -18,6 +18,11 @@ impl OrderEntryHandler {
         }
     }
 
+    /// Returns true if the log has cancel on disconnect turned on for this session.
+    pub fn cancels_on_disconnect(&self) -> bool {
+        self.state.cancel_after_ns > 0
+    }
+
     /// Handles a client's `Logout` that gives no reason. If so configured, it turns cancel on disconnect off until the
     /// next logon, unless the `Logout` responds to an error or a refused logon.
     pub(super) fn keep_orders_after_logout(&mut self) {
