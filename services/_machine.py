@@ -55,8 +55,8 @@ class ServiceMachine:
         self.position: LogPosition | None = None
         """The last event that was applied."""
         self.outputs = OutputQueue(name, 0, Outputs([], []))
-        self.limited: list[tuple[int, int]] = []
-        """The seq and reason of each of its messages in the last batch that a limit has rejected."""
+        self.rejects: list[int] = []
+        """The reasons for which its messages in the last batch were rejected."""
         self._context = Context(Timers(), 0)
         self._other_user = ""
         """Another user who has run a service of this name before this one's first command."""
@@ -79,7 +79,7 @@ class ServiceMachine:
         """Execute the next batch, which ends at `position`, and compare the outputs. Raises ServiceDiverged."""
         self.outputs.extend(self.execute(batch, position))
         self.outputs.confirm(*self.logged_in(batch))
-        self.limited = bus.limited_outputs(np.ascontiguousarray(batch.rows), batch.commands, self._context.session)
+        self.rejects = bus.message_rejects(np.ascontiguousarray(batch.rows), batch.commands, self._context.session)
 
     def execute(self, batch: Events, position: LogPosition) -> Outputs:
         """Run the callbacks for the next batch, and return their outputs without queueing them."""

@@ -11,8 +11,9 @@ from collections.abc import Callable
 import numpy as np
 
 from seriatim._common.log import Log
+from seriatim._core.bus import RESEND_REASONS
 from seriatim.client import Client
-from seriatim.errors import CommandRefused, Disconnected, LogLost, LogonRefused, NoAnswer, SessionEnded
+from seriatim.errors import CommandRefused, Disconnected, LogLost, LogonRefused, NoAnswer, ServiceDiverged, SessionEnded
 from seriatim.recorder.event_log.position import LogPosition
 from seriatim.recorder.event_log.record import Events
 from seriatim.schemas import RefusalReason
@@ -76,8 +77,8 @@ class Runner:
         self.sync_probe: ProbeAck | None = None
         """The probe up to which it read when it last finished syncing."""
         self.rejected_messages = 0
-        """The number of times that a limit has rejected a message while this copy was active."""
-        self._backoff = 1
+        """The number of times that the venue has rejected a message while this copy was active."""
+        self._backoff, self._logged_before_claim = 1, 0
         self._offset_ns = -math.inf
         """Log time minus `clock_ns`. The host's wall clock may be far from the log's."""
 
@@ -98,7 +99,7 @@ class Runner:
             self._execute(batch, position)
         if self.phase is Phase.STANDBY and time_ns < self._waiting_since_ns:
             self._turned_ns += self._clock_ns() - began_ns  # the awaited output may be behind this backlog
-        if machine.outputs.logged > logged or machine.limited:  # the active copy is sending
+        if machine.outputs.logged > logged or machine.rejects:  # the active copy is sending
             self._overdue_ns, self._backoff = None, 1
         elif not had_outputs:
             self._overdue_ns = None
@@ -106,10 +107,11 @@ class Runner:
     def _execute(self, batch: Events, position: LogPosition) -> None:
         machine = self.machine
         machine.apply(batch, position)
-        if machine.limited and self.phase is Phase.ACTIVE and self._sender is not None:
-            self.rejected_messages += len(machine.limited)
-            pause_ns_max = self._takeover_ns // TURNS_PER_TAKEOVER
-            self._sender.rewind(machine.outputs.logged + 1, machine.limited[-1][1], self._clock_ns(), pause_ns_max)
+        if machine.rejects and self.phase is Phase.ACTIVE and self._sender is not None:
+            self.rejected_messages += len(machine.rejects)
+            if (reason := machine.rejects[-1]) in RESEND_REASONS:
+                pause_ns_max = self._takeover_ns // TURNS_PER_TAKEOVER
+                self._sender.rewind(machine.outputs.logged + 1, reason, self._clock_ns(), pause_ns_max)
 
     def _apply_in_slices(self, batch: Events, position: LogPosition) -> None:
         """Each slice ends with a whole command."""
@@ -175,7 +177,7 @@ class Runner:
 
     def _claim(self, *, yields: bool) -> None:
         self.close()
-        self.phase = Phase.CLAIMING
+        self.phase, self._logged_before_claim = Phase.CLAIMING, self.machine.outputs.logged
         self._sender = Sender(self._new_client(self.machine.session_name, yields))
 
     def _use_session(self, sender: Sender, now_ns: int) -> float:
@@ -207,6 +209,13 @@ class Runner:
 
     def _activate(self, sender: Sender) -> None:
         machine = self.machine
+        if sender.next_output <= self._logged_before_claim:
+            raise ServiceDiverged(
+                f"service {machine.name} counts {self._logged_before_claim} outputs, but the log has only "
+                f"{sender.next_output - 1}. Its snapshot may be from a copy of release 0.4.0 that exceeded a rate "
+                "limit: remove the snapshots that are newer than that reject",
+                machine.seq,
+            )
         if sender.next_output <= machine.outputs.logged:
             raise Disconnected("another copy has taken over")
         if sender.next_output > machine.outputs.logged + 1 and sender.probes == 1:

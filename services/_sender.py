@@ -5,7 +5,7 @@ from typing import NamedTuple
 import numpy as np
 
 from seriatim._common.throttled_log import ThrottledLog
-from seriatim._core.bus import LIMITS, number_outputs
+from seriatim._core.bus import RESEND_REASONS, number_outputs
 from seriatim.client import Client
 from seriatim.client._messages import PROBE
 from seriatim.engine import EventKind, RejectReason
@@ -81,15 +81,14 @@ class Sender:
         return None
 
     def _on_reject(self, row: np.void) -> None:
-        reason, is_probe = int(row["reason"]), row["number"] == self._probe_number
-        # The outcome that follows a reconnect names no template.
-        is_message = row["template_id"] == Publish.TEMPLATE_ID or not (row["template_id"] or row["cl_ord_id"])
-        if is_message and reason in LIMITS:
-            return  # a probe has got its position anyway, and an output is sent again
-        if is_probe:
+        reason = int(row["reason"])
+        if row["number"] == self._probe_number:
             advice = ADVICE.get(reason) or reject_text(reason)
             raise CommandRejected(f"the venue takes no message from this service: {advice}", reason)
-        log.warning("an output was rejected", seq=int(row["seq"]), reason=reject_text(reason))
+        # The outcome that follows a reconnect names no template.
+        is_message = row["template_id"] == Publish.TEMPLATE_ID or not (row["template_id"] or row["cl_ord_id"])
+        if not (is_message and reason in RESEND_REASONS):
+            log.warning("an output was rejected", seq=int(row["seq"]), reason=reject_text(reason))
 
     def rewind(self, number: int, reason: int, now_ns: int, pause_ns_max: int) -> None:
         """Pause, and continue with the message that a limit has rejected. The venue has executed no later output."""

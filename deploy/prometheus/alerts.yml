@@ -148,8 +148,8 @@ groups:
         expr: increase(seriatim_service_messages_rejected_total[5m]) > 0
         labels: {severity: ticket}
         annotations:
-          summary: A limit delays the outputs of the service {{ $labels.name }}
-          action: Raise the rate limit of its session with `seriatim admin limits set`, or release its kill switch.
+          summary: Messages of the service {{ $labels.name }} are rejected
+          action: Its log has the reason. A rate limit delays them, and a kill switch discards them.
 
       - alert: ServiceDown
         expr: >-

@@ -21,5 +21,5 @@ def log_notices(notices: Iterable[tuple[int, bytes, bytes, int]]) -> None:
             log.warning("sessions are running out: a reconnecting client can resume its session, and "
                         "--session-expiry closes unused ones", left=count)  # fmt: skip
         elif kind == THROTTLED:
-            log.warning("a session is throttled: it sends more than the recorder can take, or far more than its rate "
-                        "limit", session=count, user=user or "the operator")  # fmt: skip
+            log.warning("a session is throttled: it sends more than the recorder can take, or far more than its "
+                        "limits allow", session=count, user=user or "the operator")  # fmt: skip

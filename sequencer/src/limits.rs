@@ -137,7 +137,7 @@ pub const RESERVED_COMMANDS: u64 = 1_024;
 /// few, because a sender may have thousands of sessions.
 pub const FIRST_RESERVED_COMMANDS: u64 = 64;
 
-/// Rejects for the rate limit that a session may collect at once, and then per second, before it is throttled.
+/// Rejects by a rate limit or kill switch that a session may collect at once, and then per second, unthrottled.
 pub const RATE_REJECTS_BURST: i64 = 10_000;
 /// See [`RATE_REJECTS_BURST`].
 pub const RATE_REJECTS_PER_S: i64 = 1_000;

@@ -113,7 +113,8 @@ class ReferenceReplica:
     def _message_response(self, session: int, body: bytes) -> Event:
         if not is_valid_message(body):
             return Rejected(0, session, Publish.TEMPLATE_ID, RejectReason.MALFORMED)
-        if (reason := self.engine.admit_message(session)) is None:
+        is_probe = not Publish.wrap(split_origin(body)[0]).topic
+        if is_probe or (reason := self.engine.admit_message(session)) is None:
             return Administered(Publish.TEMPLATE_ID, session, session)
         if (origin := split_origin(body)[1]) is not None:
             self._keys.pop((session, bytes(origin.key)), None)

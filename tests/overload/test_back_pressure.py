@@ -2,21 +2,23 @@
 
 import os
 import signal
+import socket
 import subprocess
 import sys
 import threading
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
 
 from seriatim import Client
-from seriatim.engine import EventKind, MassCancel, NewOrder, RiskScope, SetLimits, Side
+from seriatim.engine import EventKind, MassCancel, NewOrder, RiskScope, SetKillSwitch, SetLimits, Side
 from tests.gateways.deployment import order
 from tests.overload.venue import ELM, crossing_orders, running_venue, send_all
-from tests.waiting import TIMEOUT_S
+from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = pytest.mark.system
 
@@ -96,6 +98,12 @@ def test_a_session_far_above_its_rate_limit_is_throttled(tmp_path: Path):
         assert len(client.call(NewOrder(1, ELM, Side.BUY, quantity=1, price=1))) == 1
 
 
+def test_a_killed_session_that_keeps_sending_is_throttled(tmp_path: Path):
+    with running_venue(tmp_path, 1, "--no-back-pressure") as venue, venue.client() as client:
+        client.call(SetKillSwitch(RiskScope.SESSION, client.session, engaged=True))
+        assert is_throttled_within(client, 5)
+
+
 def test_a_throttled_fix_firm_gets_every_response_and_its_neighbour_trades(tmp_path: Path):
     count = 13_000
     with running_venue(tmp_path, 1) as venue, venue.client() as operator, venue.firm("LIGHT") as light:
@@ -108,6 +116,25 @@ def test_a_throttled_fix_firm_gets_every_response_and_its_neighbour_trades(tmp_p
             statuses = [(report[11], report[39]) for report in (heavy.receive(TIMEOUT_S) for _ in range(count))]
     assert [name for name, _ in statuses] == [str(number) for number in range(count)]
     assert sum(status == "8" for _, status in statuses) > 12_000
+
+
+def test_cancel_on_disconnect_does_not_wait_for_the_backlog_of_a_throttled_fix_firm(tmp_path: Path):
+    count, tables = 14_000, '[fix.client.HEAVY]\ncancel-on-disconnect = "0s"\n'
+    with running_venue(tmp_path, 1, tables=tables) as venue, venue.client() as operator:
+        operator.call(SetLimits(RiskScope.ACCOUNT, 7, rate_interval_ns=10**9, messages_max=10))
+        (heavy := venue.firm("HEAVY")).log_on()
+        heavy.send("D", order("resting", 1, 1, "5", "OAK"))
+        assert heavy.receive(TIMEOUT_S)[39] == "0"
+        wait_for(lambda: venue.request("GET", "/instruments/OAK/book")["bids"])
+        with ThreadPoolExecutor(1) as reader:
+            reading = reader.submit(lambda: all(iter(lambda: heavy._socket.recv(1 << 20), b"")))
+            for number in range(count):
+                heavy.send("D", order(str(number), 1, 1, "1", "ELM") | {1: 7})
+            heavy._socket.shutdown(socket.SHUT_WR)
+            reading.exception(TIMEOUT_S)
+        heavy._close()
+        wait_for(lambda: not venue.request("GET", "/instruments/OAK/book")["bids"])
+        assert operator.call(MassCancel())["seq"][0] < count
 
 
 @pytest.mark.soak

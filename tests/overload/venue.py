@@ -66,8 +66,8 @@ class Venue:
 
 
 @contextmanager
-def running_venue(folder: Path, nodes: int, *options: str) -> Iterator[Venue]:
-    (folder / "venue.toml").write_text(INSTRUMENTS)
+def running_venue(folder: Path, nodes: int, *options: str, tables: str = "") -> Iterator[Venue]:
+    (folder / "venue.toml").write_text(INSTRUMENTS + tables)
     aeron_dir, ports = fresh_aeron_dir(), dict(zip(PORTS, free_ports(len(PORTS)), strict=True))
     addresses = [f"--{name}=127.0.0.1:{port}" for name, port in ports.items()]
     command = [*SERIATIM, "up", folder, f"--nodes={nodes}", f"--aeron-dir={aeron_dir}", "--json", *addresses, *options]

@@ -1,4 +1,4 @@
-"""An operator can limit and stop a service, which then loses no message."""
+"""An operator can limit and stop a service, and a rate limit costs it no message."""
 
 from pathlib import Path
 
@@ -6,7 +6,6 @@ import pytest
 
 from seriatim import Client, ClientConfig, administer, subscribe
 from seriatim.engine import RiskScope, SetKillSwitch, SetLimits
-from seriatim.metrics.counters import counts
 from seriatim.venue.supervisor.venue import SupervisedVenue
 from tests.recorder.subscriber_help import take
 from tests.services.copies import Copy, counters
@@ -33,13 +32,14 @@ def test_limited_messages_are_reported_and_follow_once_the_limit_ends_also_after
 
             assert copy.exit_code() == 0
             waits = copy.text.count("outputs wait for a limit")
-            copy.spawn()  # its probe is over the limit too
+            copy.spawn()
             wait_for(lambda: copy.text.count("outputs wait for a limit") > waits)
             administer(client, SetLimits(RiskScope.SESSION, session))
             assert [each.payload for each in take(subscription, 5)] == [b"2", b"3", b"4", b"5", b"6"]
 
             administer(client, SetKillSwitch(RiskScope.SESSION, session, engaged=True))
             client.publish("in", b"")
-            wait_for(lambda: any(it.labels == {"reason": "Killed"} and it.value for it in counts(venue.aeron_dir)))
+            copy.await_log("an output was rejected")
             administer(client, SetKillSwitch(RiskScope.SESSION, session, engaged=False))
-            assert take(subscription, 1)[0].payload == b"7"
+            client.publish("in", b"")
+            assert take(subscription, 1)[0].payload == b"8"

@@ -87,15 +87,38 @@ def test_a_limited_service_keeps_its_outputs_and_their_order(simulated_venue):
     venue.run_until(lambda: burst.state.seen, "the first output is missing")
     session = burst.state.session
     client.call(SetLimits(RiskScope.SESSION, session, rate_interval_ns=20 * MS, messages_max=3))
-    client.call(SetKillSwitch(RiskScope.SESSION, session, engaged=True))
     client.publish("burst", " ".join(map(str, range(1, 30))).encode())
-    venue.advance(0.1)
-    assert burst.state.seen == [0]
-    client.call(SetKillSwitch(RiskScope.SESSION, session, engaged=False))
     venue.advance(0.1)
     assert len(burst.state.seen) < 25
     venue.check()
     assert burst.state.seen == list(range(30))
+
+
+def test_a_kill_switch_rejects_the_outputs_that_wait_for_a_rate_limit(calm):
+    burst, client = calm.service(Burst), calm.client()
+    client.publish("burst", b"0")
+    calm.run_until(lambda: burst.state.seen, "the first output is missing")
+    session = burst.state.session
+    client.call(SetLimits(RiskScope.SESSION, session, rate_interval_ns=HOUR_NS, messages_max=1))
+    client.publish("burst", b"1 2 20")
+    calm.advance(0.05)
+    assert burst.state.seen == [0, 1]
+    client.call(SetKillSwitch(RiskScope.SESSION, session, engaged=True))
+    calm.check()
+    assert burst.state.seen == [0, 1, 0, 20]  # the rejects of the message and of the order
+
+
+def test_a_copy_that_counts_more_outputs_than_the_log_has_stops():
+    with SimulatedVenue(faults=()) as venue:
+        tally, client = venue.service(Tally, replicas=1), venue.client()
+        client.request("add", b"1")
+        venue.advance(0.01)
+        (copy,) = tally._copies
+        snapshot = copy._runner.machine.snapshot()
+        tally.kill()
+        copy._snapshots = [snapshot._replace(logged=2)]
+        with pytest.raises(ServiceDiverged, match="counts 2 outputs"):
+            venue.check()
 
 
 def test_services_run_while_a_client_waits_and_only_named_faults_hit_them(calm):

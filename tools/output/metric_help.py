@@ -119,7 +119,7 @@ HELP = {
         "stalled": "1 while this copy waits for the venue, or hangs in a callback, otherwise 0.",
         "seq": "Last sequence number read.",
         "outputs": "Outputs that are in the log, including rejected ones.",
-        "messages rejected": "Times that a limit has rejected a message of this copy, which then sends it again.",
+        "messages rejected": "Rejects of messages of this copy. It sends those again that exceed a rate limit.",
         "snapshot seq": "Sequence number of this copy's last snapshot.",
         "snapshot failed": "1 if the last snapshot could not be written, otherwise 0.",
     },

@@ -4,6 +4,7 @@ use super::buffer::{Buffer, slice_bytes};
 use super::error::exception;
 use super::follower::excerpt::Excerpt;
 use dataset::attribution::session_owners;
+use engine::event::RejectReason;
 use engine::logic::LOGIC_VERSION;
 use engine::rows::EventRow;
 use messages::{origin_codec, publish_codec, rejected_codec};
@@ -14,7 +15,7 @@ use sequencer::event_log::selection::Selection;
 use sequencer::event_log::session_commands::{BusCommand, bus_commands};
 use sequencer::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader};
 use sequencer::log::origin::Origin;
-use sequencer::log::publish::{InvalidMessage, LIMITS, Publish, check_topic};
+use sequencer::log::publish::{InvalidMessage, Publish, RESEND_REASONS, check_topic};
 use std::collections::BTreeMap;
 
 pub fn invalid_message(error: InvalidMessage) -> PyErr {
@@ -35,16 +36,10 @@ fn with_origin<'py>(py: Python<'py>, body: &[u8], origin: &[u8]) -> PyResult<Bou
     })
 }
 
-/// Returns the number of a service's output. A probe has none.
-fn output_number(body: &[u8]) -> Option<u64> {
-    Some(Origin::of(body, LOGIC_VERSION).ok()??.next_in? - 1)
-}
-
-/// Returns true for a message that an operator's limit has rejected.
-fn is_limited(BusCommand { row, .. }: &BusCommand) -> bool {
-    u16::from(row.kind) == rejected_codec::SBE_TEMPLATE_ID
-        && row.template == publish_codec::SBE_TEMPLATE_ID
-        && LIMITS.contains(&row.reason.into())
+/// Returns the reason for which a message was rejected, if it was.
+fn message_reject(BusCommand { row, .. }: &BusCommand) -> Option<RejectReason> {
+    let is_rejected = u16::from(row.kind) == rejected_codec::SBE_TEMPLATE_ID;
+    (is_rejected && row.template == publish_codec::SBE_TEMPLATE_ID).then(|| row.reason.into())
 }
 
 #[pyclass(frozen, name = "Selection", module = "seriatim._core.bus")]
@@ -90,9 +85,9 @@ pub mod bus {
     #[pymodule_export]
     const PAYLOAD_BYTES_MAX: usize = sequencer::limits::PAYLOAD_BYTES_MAX;
     #[pymodule_export]
-    const LIMITS: (u8, u8, u8, u8) = {
-        let [rate, killed, disabled, frozen] = super::LIMITS;
-        (rate as u8, killed as u8, disabled as u8, frozen as u8)
+    const RESEND_REASONS: (u8, u8) = {
+        let [rate_exceeded, user_disabled] = super::RESEND_REASONS;
+        (rate_exceeded as u8, user_disabled as u8)
     };
     #[pymodule_export]
     const SERVICE_PREFIX: &str = sequencer::session::names::SERVICE_PREFIX;
@@ -144,9 +139,9 @@ pub mod bus {
     }
 
     #[pyfunction]
-    fn limited_outputs(rows: Buffer<'_, EventRow>, commands: &[u8], session: u32) -> Vec<(u64, u8)> {
-        let limited = bus_commands(commands, &rows).filter(|command| command.sender == session && is_limited(command));
-        limited.filter(|command| output_number(command.body).is_some()).map(|it| (it.row.seq, it.row.reason)).collect()
+    fn message_rejects(rows: Buffer<'_, EventRow>, commands: &[u8], session: u32) -> Vec<u8> {
+        let own = bus_commands(commands, &rows).filter(|command| command.sender == session);
+        own.filter_map(|command| message_reject(&command)).map(u8::from).collect()
     }
 
     type LoggedOutputs<'py> = (Vec<u64>, Vec<u64>, Vec<Bound<'py, PyBytes>>);
@@ -158,9 +153,11 @@ pub mod bus {
         commands: &[u8],
         session: u32,
     ) -> PyResult<LoggedOutputs<'py>> {
-        let own = bus_commands(commands, &rows).filter(|command| command.sender == session && !is_limited(command));
+        let is_resent =
+            |command: &BusCommand| message_reject(command).is_some_and(|it| super::RESEND_REASONS.contains(&it));
+        let own = bus_commands(commands, &rows).filter(|command| command.sender == session && !is_resent(command));
         let outputs = own.filter_map(|BusCommand { row, body, .. }| {
-            let number = output_number(body)?;
+            let number = Origin::of(body, LOGIC_VERSION).ok()??.next_in? - 1;
             Some(with_origin(py, body, &[]).map(|output| (row.seq, number, output)))
         });
         outputs.collect()

@@ -14,9 +14,13 @@ const ROOT_BYTES: usize = MESSAGE_HEADER_BYTES + publish_codec::SBE_BLOCK_LENGTH
 const LENGTH_BYTES: usize = size_of::<u16>();
 const _: () = assert!((origin_codec::SBE_TEMPLATE_ID as u8).is_ascii_control());
 
-/// The reasons for which an operator's limits reject a valid message.
-pub const LIMITS: [RejectReason; 4] =
+/// The reasons for which an operator's limits reject a valid message or order. Such a message leaves its key free.
+pub const LIMIT_REASONS: [RejectReason; 4] =
     [RejectReason::RateExceeded, RejectReason::Killed, RejectReason::UserDisabled, RejectReason::CustomerFrozen];
+
+/// The reasons for which a service sends a message again. It does not under a kill switch: the orders that would wait
+/// behind the message must be rejected, and not go live on the release.
+pub const RESEND_REASONS: [RejectReason; 2] = [RejectReason::RateExceeded, RejectReason::UserDisabled];
 
 /// The fields of a `Publish`. The default is a *probe*: nobody receives it, and its ack shows the log's seq and time.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -3,6 +3,7 @@
 use crate::log::block::BlockError;
 use crate::log::frame::{CommandFrame, SequencedFrame};
 use crate::log::origin::{IdempotencyKey, Origin};
+use crate::log::publish::{LIMIT_REASONS, RESEND_REASONS};
 use crate::replica::{Applied, Replica, publish};
 use crate::session::idempotency::KeyedOutcome;
 use crate::session::names::is_service;
@@ -35,7 +36,7 @@ impl Replica {
             Some(key) if !is_logoff => self.apply_once(frame, skipped, &key)?,
             _ => self.apply_command(frame, skipped)?, // a logoff always takes effect, whatever its key
         };
-        if is_output && publish::is_limited(&self.events) {
+        if is_output && publish::is_rejected(&self.events, &RESEND_REASONS) {
             self.sessions.get_mut(command.session).ok_or(BlockError::Frame)?.numbers.next_in = expected;
         }
         self.hash_gateway_state(command.session);
@@ -63,7 +64,7 @@ impl Replica {
             return self.reject(frame, RejectReason::TooManyKeys);
         }
         let applied = self.apply_command(frame, skipped)?;
-        if !publish::is_limited(&self.events) {
+        if !publish::is_rejected(&self.events, &LIMIT_REASONS) {
             let ends_ns = now_ns.saturating_add(idempotency_key.life_ns.unwrap_or(self.keys.limits().default_life_ns));
             let outcome = Outcome::of(frame.seq, now_ns, crc, &self.events);
             self.keys.insert(key, KeyedOutcome { holder, ends_ns, outcome });

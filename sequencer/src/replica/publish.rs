@@ -2,7 +2,7 @@
 //! acknowledged.
 
 use crate::log::frame::CommandFrame;
-use crate::log::publish::{LIMITS, Publish};
+use crate::log::publish::Publish;
 use engine::Engine;
 use engine::event::{Administered, Event, RejectReason, Rejected};
 use messages::publish_codec;
@@ -15,6 +15,7 @@ pub(crate) fn execute(engine: &mut Engine, command: &CommandFrame, roles: Roles,
     let result = match Publish::read(command.body) {
         _ if !roles.get_publish() => Err(RejectReason::NotAllowed),
         None => Err(RejectReason::Malformed),
+        Some(message) if message.is_probe() => Ok(()), // a service's timers must not use up its rate
         Some(_) => engine.admit_message(session),
     };
     let event = match result {
@@ -24,8 +25,7 @@ pub(crate) fn execute(engine: &mut Engine, command: &CommandFrame, roles: Roles,
     engine.emit(event, events);
 }
 
-/// Returns true for the response to a message that an operator's limit has rejected. Such a message uses up neither its
-/// key nor a service's output number, so that its sender can repeat it.
-pub(crate) fn is_limited(events: &[Event]) -> bool {
-    matches!(events, [Event::Rejected(it)] if it.template == publish_codec::SBE_TEMPLATE_ID && LIMITS.contains(&it.reason))
+/// Returns true if these events reject a message for one of the reasons.
+pub(crate) fn is_rejected(events: &[Event], reasons: &[RejectReason]) -> bool {
+    matches!(events, [Event::Rejected(it)] if it.template == publish_codec::SBE_TEMPLATE_ID && reasons.contains(&it.reason))
 }

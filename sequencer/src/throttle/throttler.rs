@@ -1,8 +1,8 @@
 //! Decides which sessions are throttled, and how far each may send.
 //!
-//! A session is throttled while its sender is heavy (see `shares`), or while it keeps exceeding its rate limit. For
-//! that it has a token bucket, which its rejects drain. A client that ignores the throttle is stopped by not reading
-//! its connection.
+//! A session is throttled while its sender is heavy (see `shares`), or while a rate limit or kill switch keeps
+//! rejecting its commands. For that it has a token bucket, which those rejects drain. A client that ignores the
+//! throttle is stopped by not reading its connection.
 
 use super::logon::{Sender, SessionLogon};
 use super::message::{Priority, Throttle, UNLIMITED};
@@ -14,8 +14,9 @@ use crate::limits::{
     RATE_REJECTS_BURST, RATE_REJECTS_PER_S, SESSION_WINDOW, THROTTLE_INTERVAL_NS, THROTTLE_PAUSE_NS_MAX,
 };
 use crate::log::frame::CommandFrame;
+use crate::log::publish::LIMIT_REASONS;
 use crate::session::users;
-use engine::event::{Event, RejectReason};
+use engine::event::Event;
 use engine::logic::LOGIC_VERSION;
 use messages::roles::Roles;
 use std::collections::BTreeSet;
@@ -93,9 +94,9 @@ impl Throttler {
     /// Charges an executed command to its session.
     #[inline(always)]
     pub fn on_executed(&mut self, command: &CommandFrame, events: &[Event]) {
-        let is_rate_reject = matches!(events, [Event::Rejected(it)] if it.reason == RejectReason::RateExceeded);
-        if is_rate_reject || self.intake_limit.is_some() || !self.accounts.is_empty() {
-            self.charge(command, events, is_rate_reject);
+        let is_limited = matches!(events, [Event::Rejected(it)] if LIMIT_REASONS.contains(&it.reason));
+        if is_limited || self.intake_limit.is_some() || !self.accounts.is_empty() {
+            self.charge(command, events, is_limited);
         }
     }
 
@@ -128,19 +129,19 @@ impl Throttler {
     }
 
     #[inline(never)]
-    fn charge(&mut self, command: &CommandFrame, events: &[Event], is_rate_reject: bool) {
+    fn charge(&mut self, command: &CommandFrame, events: &[Event], is_limited: bool) {
         let is_free = is_free(command, events);
         let is_charged = self.intake_limit.is_some() && !is_free;
         let index = match self.indexes.get(command.session) {
             _ if command.session == 0 => return,
-            0 if is_charged || is_rate_reject => self.open_account(command.session),
+            0 if is_charged || is_limited => self.open_account(command.session),
             0 => return,
             index => index,
         };
         let account = &mut self.accounts[index as usize - 1];
         account.number = account.number.max(command.number);
         account.usage.commands += i64::from(is_charged);
-        account.rejects -= COMMAND * i64::from(is_rate_reject);
+        account.rejects -= COMMAND * i64::from(is_limited);
         let Some(throttled) = &mut account.throttled else {
             self.has_new_debtor |= account.rejects < 0 || account.usage.commands > self.shares.burst_commands();
             return;

@@ -175,15 +175,16 @@ fn from_logic_version_9_a_rate_limit_a_kill_switch_and_disabling_reject_messages
     ];
     for ((control, reason), version) in controls.iter().flat_map(|it| [(it, MESSAGE_LIMITS - 1), (it, MESSAGE_LIMITS)])
     {
-        for body in [message(b"t", b"x"), message(b"", b"")] {
-            let mut publisher = Publisher::new(version, PUBLISH);
-            publisher.administer(control);
-            if *reason == RateExceeded {
-                assert!(publisher.send(&body).is_ok());
-            }
-            assert_eq!(publisher.send(&body).err(), (version == MESSAGE_LIMITS).then_some(*reason));
-            assert_snapshots_match_replay(&publisher.node.log);
+        let (mut publisher, body, probe) = (Publisher::new(version, PUBLISH), message(b"t", b"x"), message(b"", b""));
+        publisher.administer(control);
+        if *reason != UserDisabled {
+            assert!(publisher.send(&probe).is_ok(), "a probe is neither limited nor counted");
         }
+        if *reason == RateExceeded {
+            assert!(publisher.send(&body).is_ok());
+        }
+        assert_eq!(publisher.send(&body).err(), (version == MESSAGE_LIMITS).then_some(*reason));
+        assert_snapshots_match_replay(&publisher.node.log);
     }
 }
 

@@ -1,6 +1,7 @@
 //! Checks idempotency keys and gateway sequence numbers against an independent model that follows the committed log.
 
 use crate::actors::origins::ORIGIN_BYTES;
+use engine::event::RejectReason::{CustomerFrozen, Killed, RateExceeded, UserDisabled};
 use engine::event::{Event, RejectReason};
 use engine::logic::{KEY_LIFE_NS, MESSAGE_LIMITS};
 use messages::boolean::Boolean;
@@ -63,7 +64,7 @@ impl IdempotencyChecker {
             }
         } else {
             self.check_key(frame, applied, replica.events())?;
-            if !(is_service && is_limited(replica.events())) {
+            if !(is_service && matches!(message_reject(replica.events()), Some(RateExceeded | UserDisabled))) {
                 self.update_numbers(frame, replica.events(), session_state.event_count);
             }
         }
@@ -94,7 +95,9 @@ impl IdempotencyChecker {
                 Some(_) => (false, is_reused),
                 None => (true, applied == Applied::Command && !is_reused),
             };
-        if is_first_use && !is_limited(events) {
+        // A message that a limit has rejected leaves its key free.
+        let is_limited = matches!(message_reject(events), Some(RateExceeded | Killed | UserDisabled | CustomerFrozen));
+        if is_first_use && !is_limited {
             let outcome = Outcome::of(seq, frame.time_ns, 0, events);
             let until_ns = frame.time_ns + if origin.key_life() == 0 { KEY_LIFE_NS } else { origin.key_life() };
             self.originals.insert(key, OriginalCommand { until_ns, body: body.to_vec(), outcome });
@@ -134,11 +137,10 @@ impl IdempotencyChecker {
     }
 }
 
-/// Returns true for a message that a limit has rejected. It leaves its key and its output number free.
-fn is_limited(events: &[Event]) -> bool {
-    use RejectReason::{CustomerFrozen, Killed, RateExceeded, UserDisabled};
-    matches!(events, [Event::Rejected(event)] if event.template == publish_codec::SBE_TEMPLATE_ID
-        && [RateExceeded, Killed, UserDisabled, CustomerFrozen].contains(&event.reason))
+/// Returns the reason for which a message was rejected, if it was.
+fn message_reject(events: &[Event]) -> Option<RejectReason> {
+    let [Event::Rejected(event)] = events else { return None };
+    (event.template == publish_codec::SBE_TEMPLATE_ID).then_some(event.reason)
 }
 
 /// Splits a body into the command and the origin after its root block. The command keeps the bytes after the origin:

@@ -5,22 +5,22 @@ from typing import Any, Final, Self, TypeVar, final
 from numpy.typing import NDArray
 
 __all__ = [
-    "LIMITS",
     "PAYLOAD_BYTES_MAX",
+    "RESEND_REASONS",
     "SERVICE_PREFIX",
     "Selection",
     "encode",
     "excerpt",
     "find_sessions",
-    "limited_outputs",
     "logged_outputs",
+    "message_rejects",
     "number_outputs",
 ]
 
 _T = TypeVar("_T")
 
-LIMITS: Final[tuple[int, ...]]
-"""The reasons for which an operator's limits reject a valid message."""
+RESEND_REASONS: Final[tuple[int, ...]]
+"""A service sends a message again that was rejected for one of these reasons. Until then it is no logged output."""
 PAYLOAD_BYTES_MAX: Final[int]
 SERVICE_PREFIX: Final[str]
 
@@ -44,8 +44,8 @@ def find_sessions(attribution: bytes, name: str) -> list[tuple[str, int]]:
 def number_outputs(outputs: list[bytes], first_number: int) -> list[bytes]:
     """Give each command an `Origin` whose `next_in` is its output number plus 1."""
 
-def limited_outputs(rows: NDArray[Any], commands: bytes, session: int) -> list[tuple[int, int]]:
-    """The seq and reason of each of a service's messages that a limit has rejected. They are not logged outputs."""
+def message_rejects(rows: NDArray[Any], commands: bytes, session: int) -> list[int]:
+    """The reasons of the rejects of a session's messages."""
 
 def logged_outputs(rows: NDArray[Any], commands: bytes, session: int) -> tuple[list[int], list[int], list[bytes]]:
     """The seqs, numbers and commands, without `Origin`, of a service's outputs whose first event is among the rows."""
