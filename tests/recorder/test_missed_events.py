@@ -94,8 +94,8 @@ def rest_orders(venue: SupervisedNode) -> tuple[int, int]:
         return maker.session, maker.last_event.number
 
 
-@pytest.mark.smoke
-@pytest.mark.parametrize("is_recorded", [True, False])
+@pytest.mark.system
+@pytest.mark.parametrize("is_recorded", [pytest.param(True, marks=pytest.mark.smoke), False])
 def test_a_client_gets_each_event_once_across_a_pause_a_node_restart_and_a_kill(
     venue: SupervisedNode, tmp_path: Path, is_recorded: bool
 ):

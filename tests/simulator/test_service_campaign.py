@@ -15,7 +15,7 @@ from tests.simulator.service_campaign import exercise, run_seed
 
 SOAK = [pytest.param(range(first, first + 500), marks=pytest.mark.soak) for first in range(0, 10_000, 500)]
 BUGS = {
-    "sends an output again": (Sender, "send", "self.next_output += count", "self.next_output += count - (count > 1)"),
+    "sends an output again": (Sender, "send", "number_outputs(outputs,", "number_outputs([outputs[0], *outputs[:-1]],"),
     "skips an output": (Sender, "send", "self.next_output += count", "self.next_output += count + (count > 2)"),
     "takes over without reading the log": (Runner, "_use_session", "self._has_read(sender.ack)", "bool(sender.ack)"),
     "never takes over": (Runner, "_stand_by", "self._claim(yields=False)", "return math.inf"),

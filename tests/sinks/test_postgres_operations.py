@@ -64,6 +64,7 @@ def test_behind_pgbouncer_the_sink_writes_and_refills(
     assert store.contents() == expected
 
 
+@pytest.mark.system
 def test_commits_that_a_failover_loses_on_a_quiet_venue_are_written_again(
     log: Path, postgres: PostgresServer, expected: Contents
 ):

@@ -90,8 +90,7 @@ def override_of(journal: Path, seq: int) -> bytes:
         return meta.skips()[seq]
 
 
-@pytest.mark.smoke
-@pytest.mark.parametrize("durability", ["fsync", "relaxed"])
+@pytest.mark.parametrize("durability", [pytest.param("fsync", marks=pytest.mark.smoke), "relaxed"])
 def test_a_poison_command_stops_the_node_and_can_be_skipped(
     journal: Path, key_file: Path, aeron_dir: str, durability: str
 ):

@@ -38,7 +38,7 @@ def received(*rows: tuple[int, int, int, int], flags: int = LAST_FLAG) -> np.nda
 HISTORY = JournalHistory({(1, 1): LoggedCommand(10, 1, ACCEPTED), (1, 2): LoggedCommand(11, 2, ACCEPTED)})
 
 
-@pytest.mark.smoke
+@pytest.mark.system
 def test_a_node_killed_under_load_loses_and_repeats_nothing(tmp_path: Path):
     verdict = kill_drill(
         KillDrillOptions(times=3, seed=1_912, clients=2, rate=500, loss=0.05, liveness_s=5.0), tmp_path
