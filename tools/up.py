@@ -35,6 +35,7 @@ from seriatim.venue.file import VENUE_FILE, VenueFile, read_venue_file
 from seriatim.venue.host.plan import check_venue_file, plan_host
 from seriatim.venue.host.running import RunningHost
 from seriatim.venue.local_cluster import LeaderActivity, open_cluster
+from seriatim.venue.log_relay import never_wait_for_log
 from seriatim.venue.plan import Addresses, add_back_pressure, add_options, plan_components
 from seriatim.venue.running import RunningVenue
 from seriatim.venue.runtime.readiness import notify_ready, notify_serving, notifying
@@ -235,6 +236,7 @@ def run(running: RunningVenue, secret: str | None, *, is_new: bool, as_json: boo
 
         activity = LeaderActivity(supervised.cluster) if supervised.cluster else Activity(supervised.aeron_dir)
         live_view = console.is_terminal and not (as_json or files.is_host)
+        never_wait_for_log()
         supervise(components, activity, poll_and_wait, live_view=live_view, as_json=as_json)
 
 

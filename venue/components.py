@@ -5,11 +5,10 @@ import sys
 import time
 from contextlib import suppress
 from dataclasses import dataclass, field
-from functools import partial
 
 from seriatim import _build
 from seriatim._common.log import Log
-from seriatim.venue.log_relay import LogRelay, write_unless_blocked
+from seriatim.venue.log_relay import LogRelay
 from seriatim.venue.supervisor.cluster import SupervisedMember
 from seriatim.venue.supervisor.process import SupervisedProcess
 from seriatim.venue.supervisor.watchdog import Watchdog
@@ -96,7 +95,7 @@ class Component:
         if now - self.exited_at > self.restart_delay_s:
             self.exited_at, self.restarts = 0.0, self.restarts + 1
             if _installed_at_ns() != self._installed_ns:
-                write_unless_blocked(partial(log.warning, REINSTALLED, component=self.name))
+                log.warning(REINSTALLED, component=self.name)
             self.supervised.spawn()
         return False
 

@@ -22,6 +22,7 @@ PLAIN_FACTOR = 5
 SUMMARY_INTERVAL_S = 60.0
 WRITE_TIMEOUT_S = 0.5
 """Time for which standard error may be full, as after Ctrl-S, before lines are left out."""
+WRITER_THREAD = "seriatim-log"
 ERROR_PREFIX = "seriatim: "
 PLAIN, OTHER = "plain", "other"
 
@@ -36,7 +37,7 @@ class _Writer:
         """Call `emit`, and wait briefly for it. Return False instead if an earlier call is still blocked."""
         if self._thread is not None and self._thread.is_alive():
             return False
-        self._thread = threading.Thread(target=emit, name="seriatim-log", daemon=True)
+        self._thread = threading.Thread(target=emit, name=WRITER_THREAD, daemon=True)
         self._thread.start()
         self._thread.join(WRITE_TIMEOUT_S)
         return True
@@ -50,6 +51,19 @@ def write_unless_blocked(emit: Callable[[], object]) -> bool:
     """Have `emit` write to the terminal or a pipe. Return False instead if that is full."""
     with _lock:
         return _writer.write(emit)
+
+
+def never_wait_for_log() -> None:
+    """From now on, leave out this process's own log events while standard error is full."""
+    handler = Log.handler
+
+    def handle(*event: Any) -> None:
+        if threading.current_thread().name == WRITER_THREAD:
+            handler(*event)
+        else:
+            write_unless_blocked(partial(handler, *event))
+
+    Log.handler = handle
 
 
 @dataclass(frozen=True, slots=True)

@@ -22,6 +22,7 @@ from seriatim.venue.log_relay import (
     WHOLE_LOG,
     FloodLimit,
     LogRelay,
+    never_wait_for_log,
     write_unless_blocked,
 )
 from seriatim.venue.supervisor.process import SupervisedProcess
@@ -78,10 +79,12 @@ def test_a_childs_warnings_and_errors_are_shown_and_its_final_error_is_the_reaso
 
 def test_processes_are_polled_while_nobody_reads_the_supervisors_log(monkeypatch: pytest.MonkeyPatch):
     is_read, rounds = threading.Event(), iter([False, False, True])
-    monkeypatch.setattr(Log, "handler", staticmethod(lambda *_: is_read.wait(TIMEOUT_S) or pytest.fail("it waited")))
-    exited = SimpleNamespace(poll=lambda: True, name="fix", exit_reason="killed")
+    monkeypatch.setattr(Log, "handler", staticmethod(lambda *_: is_read.wait(TIMEOUT_S) or is_read.set()))
+    never_wait_for_log()
+    exited = SimpleNamespace(poll=lambda: Log("seriatim.up").warning("any") or True, name="fix", exit_reason="killed")
     try:
         supervise([exited], None, lambda _: next(rounds), live_view=False, as_json=True)
+        assert not is_read.is_set()
     finally:
         is_read.set()
         wait_for(lambda: write_unless_blocked(lambda: None))

@@ -43,14 +43,10 @@ def supervise(
                 view.update(components)
                 continue
             for component in exited:
-                write_unless_blocked(partial(_report_exit, component, as_json=as_json))
-
-
-def _report_exit(component: Component, *, as_json: bool) -> None:
-    if as_json:
-        log.error("a process has exited", reason=component.exit_reason, component=component.name)
-    else:
-        warn(exit_line(component))
+                if as_json:
+                    log.error("a process has exited", reason=component.exit_reason, component=component.name)
+                else:
+                    write_unless_blocked(partial(warn, exit_line(component)))
 
 
 class LiveView:
