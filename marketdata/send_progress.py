@@ -45,8 +45,8 @@ class SendBacklog:
 
 
 class SendProgress:
-    """Watches one publication. `add_counter` returns a new counter that the node
-    takes for a reader's. Raises Aeron's errors.
+    """Watches one publication. `add_counter` returns a new counter that the node takes for a reader's. Raises
+    Aeron's errors.
     """
 
     def __init__(

@@ -55,7 +55,7 @@ class ServiceMachine:
         self.position: LogPosition | None = None
         """The last event that was applied."""
         self.outputs = OutputQueue(name, 0, Outputs([], []))
-        self.rejects: list[int] = []
+        self.rejects = b""
         """The reasons for which its messages in the last batch were rejected."""
         self._context = Context(Timers(), 0)
         self._other_user = ""

@@ -76,7 +76,7 @@ def test_a_plain_bus_runs_services_and_restarts_a_failing_one_ever_more_slowly(t
         time.sleep(6)
         assert (supervisor("failed"), supervisor("restarts")) == (1, 2)
         assert {"alice/tally 1", "alice/tally 2"} <= counters(aeron_dir, "seq").keys()
-        exported = {metric.name for metric in CounterCollector(aeron_dir).collect()}
+        exported = {each.name for metric in CounterCollector(aeron_dir).collect() for each in metric.samples}
         assert set(re.findall(r"seriatim\w*_service_\w+", ALERTS.read_text())) <= exported
         (tmp_path / "hosted.py").write_text(HOSTED.read_text().replace("% int(", "% len(b'' + "))
         (tmp_path / "venue.toml").write_text(fragile + TALLY + AS_ALICE)

@@ -44,8 +44,8 @@ def find_sessions(attribution: bytes, name: str) -> list[tuple[str, int]]:
 def number_outputs(outputs: list[bytes], first_number: int) -> list[bytes]:
     """Give each command an `Origin` whose `next_in` is its output number plus 1."""
 
-def message_rejects(rows: NDArray[Any], commands: bytes, session: int) -> list[int]:
-    """The reasons of the rejects of a session's messages."""
+def message_rejects(rows: NDArray[Any], commands: bytes, session: int) -> bytes:
+    """The reason of each reject of a session's messages."""
 
 def logged_outputs(rows: NDArray[Any], commands: bytes, session: int) -> tuple[list[int], list[int], list[bytes]]:
     """The seqs, numbers and commands, without `Origin`, of a service's outputs whose first event is among the rows."""
