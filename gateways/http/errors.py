@@ -44,6 +44,12 @@ def venue_unreachable() -> HttpError:
     return HttpError(503, "venue_away", "the venue cannot be reached; nothing was done, try again", retry_after_s=1.0)
 
 
+def client_hung_up() -> HttpError:
+    """Return the error for a request that is not begun, because its client seems to have left."""
+    message = "nothing was done, because the client has closed its side; keep it open until the response"
+    return HttpError(503, "venue_away", message, retry_after_s=1.0)
+
+
 def recorder_too_old() -> HttpError:
     """Return the error for a read that a recorder of an earlier release cannot serve."""
     message = "the venue's recorder is too old for this request; try again when the operator has upgraded it"

@@ -31,7 +31,7 @@ from seriatim.gateways.credentials.lister import ClientLister
 from seriatim.gateways.credentials.node_check import log_on
 from seriatim.gateways.http.auth import KeyHolder
 from seriatim.gateways.http.customer_keys import CustomerKeys
-from seriatim.gateways.http.errors import HttpError, venue_busy, venue_unreachable
+from seriatim.gateways.http.errors import HttpError, client_hung_up, venue_busy, venue_unreachable
 from seriatim.gateways.http.idle_cache import IdleCache
 from seriatim.gateways.http.instrument_directory import InstrumentDirectory
 from seriatim.gateways.http.key_directory import KeyDirectory, Owner
@@ -337,7 +337,7 @@ class VenueLink:
         while trader is None:
             await self._logon_keys.check(caller.credential)  # keys that join its logon must not share a refusal
             if request.state.has_hung_up():  # a logon would take the session from the client's new gateway
-                raise venue_unreachable()
+                raise client_hung_up()
             trader = await self.log_on(caller.owner, caller.credential, yields=False)
         if caller.credential not in trader.credentials:
             await self._logon_keys.add(trader, caller.credential)

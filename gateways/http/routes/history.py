@@ -12,7 +12,7 @@ from seriatim._core.http_orders import HistoryPage
 from seriatim.engine import Side
 from seriatim.gateways.http import schema
 from seriatim.gateways.http.auth import Authenticator
-from seriatim.gateways.http.errors import HttpError, history_changed, symbol_unverified, venue_unreachable
+from seriatim.gateways.http.errors import HttpError, client_hung_up, history_changed, symbol_unverified
 from seriatim.gateways.http.history import TIME_MAX_NS, Search, fill
 from seriatim.gateways.http.key_directory import Owner
 from seriatim.gateways.http.keys import Scope
@@ -63,7 +63,7 @@ class HistoryRoutes:
         )
         async with self._search_locks.setdefault(owner, asyncio.Lock()):
             if request.state.has_hung_up():
-                raise venue_unreachable()
+                raise client_hung_up()
             view = await self._reader.read(owner)
             events = _events_of(query.page, view)
             page = HistoryPage(search, events.start, events.stop)

@@ -13,6 +13,8 @@ pub enum RequestError {
     Malformed,
     /// A head or a line exceeds its limit.
     TooLarge,
+    /// The request line alone exceeds the limit of a head.
+    TargetTooLong,
 }
 
 /// A request line and its headers. A connection reuses one for all its requests.
@@ -32,15 +34,21 @@ impl Head {
     pub fn parse(&mut self, input: &mut &[u8]) -> Result<Option<BodyDecoder>, RequestError> {
         let mut headers = [const { MaybeUninit::uninit() }; HEADERS_MAX];
         let (mut request, window) = (httparse::Request::new(&mut []), &input[..input.len().min(HEAD_BYTES_MAX)]);
-        let (bytes, rest) = match request.parse_with_uninit_headers(window, &mut headers) {
+        let status = request.parse_with_uninit_headers(window, &mut headers);
+        let (method, target) = (request.method.unwrap_or_default(), request.path.unwrap_or_default());
+        let (bytes, rest) = match status {
             Ok(Status::Complete(length)) => input.split_at(length),
             Ok(Status::Partial) if window.len() < HEAD_BYTES_MAX => return Ok(None),
-            Ok(Status::Partial) | Err(httparse::Error::TooManyHeaders) => return Err(RequestError::TooLarge),
-            Err(_) => return Err(RequestError::Malformed),
+            Ok(Status::Partial) if request.version.is_none() => {
+                return self.refuse(method, RequestError::TargetTooLong);
+            }
+            Ok(Status::Partial) | Err(httparse::Error::TooManyHeaders) => {
+                return self.refuse(method, RequestError::TooLarge);
+            }
+            Err(_) => return self.refuse(method, RequestError::Malformed),
         };
-        let (method, target) = request.method.zip(request.path).ok_or(RequestError::Malformed)?;
         if has_bare_line_feed(bytes.trim_ascii_start()) || !target.is_ascii() {
-            return Err(RequestError::Malformed);
+            return self.refuse(method, RequestError::Malformed);
         }
         let range = |part: &[u8]| {
             let start = if part.is_empty() { 0 } else { part.as_ptr().addr() - bytes.as_ptr().addr() };
@@ -58,11 +66,16 @@ impl Head {
         self.body_decoder().filter(|_| self.has_valid_host()).ok_or(RequestError::Malformed).map(Some)
     }
 
-    /// Returns true for one `Host` with the characters of a host and a port. HTTP/1.0 may omit it (RFC 9112, 3.2).
+    /// Keeps only the method of an unreadable head, because the response to `HEAD` has no body.
+    fn refuse<T>(&mut self, method: &str, error: RequestError) -> Result<T, RequestError> {
+        *self = Self { bytes: method.into(), method: 0..method.len(), ..Self::default() };
+        Err(error)
+    }
+
+    /// Returns true for one valid `Host`. HTTP/1.0 may omit it (RFC 9112, 3.2).
     fn has_valid_host(&self) -> bool {
-        let is_allowed = |byte: &u8| byte.is_ascii_alphanumeric() || b".:-_[]~%!$&'()*+,;=".contains(byte);
         let mut hosts = self.values("host");
-        hosts.next().map_or(!self.is_http_1_1, |host| host.iter().all(is_allowed)) && hosts.next().is_none()
+        hosts.next().map_or(!self.is_http_1_1, is_host_and_port) && hosts.next().is_none()
     }
 
     fn body_decoder(&self) -> Option<BodyDecoder> {
@@ -112,7 +125,8 @@ impl Head {
         self.is_persistent
     }
 
-    /// Returns true for a WebSocket handshake. Offers of other protocols are ignored (RFC 9110, 7.8).
+    /// Returns true for a WebSocket handshake. Offers of other protocols are ignored (RFC 9110, 7.8). HTTP/1.0 is
+    /// accepted despite that section, as in earlier releases: a proxy may use it by default.
     pub fn is_websocket(&self) -> bool {
         self.has_token("upgrade", "websocket") && self.has_token("connection", "upgrade")
     }
@@ -169,6 +183,17 @@ fn take_line<'a>(input: &mut &'a [u8]) -> Result<Option<&'a [u8]>, RequestError>
         Some(_) => Err(RequestError::Malformed),
         None if input.len() < HEAD_BYTES_MAX => Ok(None),
         None => Err(RequestError::TooLarge),
+    }
+}
+
+/// Returns true for a name or an IP address, with an optional port (RFC 3986, 3.2.2).
+fn is_host_and_port(text: &[u8]) -> bool {
+    let digits = text.iter().rev().take_while(|byte| byte.is_ascii_digit()).count();
+    let host = text[..text.len() - digits].strip_suffix(b":").unwrap_or(text);
+    let is_in_name = |byte: &u8| byte.is_ascii_alphanumeric() || b".-_~%!$&'()*+,;=".contains(byte);
+    match host {
+        [b'[', address @ .., b']'] => address.iter().all(|byte| is_in_name(byte) || *byte == b':'),
+        name => name.iter().all(is_in_name),
     }
 }
 

@@ -163,14 +163,23 @@ UPGRADE = f"{HOST}Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Ver
         ("GET /ready HTTP/1.1\r\nHost: [::1]:8080\r\nConnection: close\r\n\r\n", "200"),
         (f"GET /ready HTTP/1.0\r\n{HOST}{HOST}\r\n", "400"),
         *((order("4.58").decode().replace(HOST, hosts), "400") for hosts in ("", HOST * 2, "Host: a@b/c\r\n")),
+        *((LAST.replace("venue", host), "400") for host in ("a:b", "a:1:2", "[::1", "::1", "a]", "[::1]x")),
+        *((LAST.replace("venue", host), "200") for host in ("", "a:", "10.0.0.1", "a1:80", "[::1]")),
         (f"GET /trade HTTP/1.1\r\n{UPGRADE}\r\n", "400"),
         (f"GET /trade HTTP/1.1\r\n{UPGRADE}Sec-WebSocket-Key: {'!' * 22}==\r\n\r\n", "400"),
         (f"GET /nothing HTTP/1.1\r\n{UPGRADE}Sec-WebSocket-Key: {'A' * 22}==\r\n\r\n", "403"),
         pytest.param("GET /ready HTTP/1.1\r\nX: ".ljust(1 << 16, "x"), "431", id="long head"),
+        pytest.param("GET /ready?".ljust(1 << 16, "x"), "414", id="long target"),
     ],
 )
 def test_unusual_requests_get_their_status(web: HttpClient, request_text: str, pattern: str):
     assert re.match(f"HTTP/1.1 {pattern} ", read_to_end(web, request_text), re.DOTALL)
+
+
+@pytest.mark.parametrize("rest", ["\r\n", f"{HOST}X : y\r\n\r\n", f"{HOST}X: y\n\r\n"])
+def test_only_the_refusal_of_a_head_request_has_no_body(web: HttpClient, rest: str):
+    assert re.fullmatch("HTTP/1.1 400 .*\r\n\r\n", read_to_end(web, f"HEAD / HTTP/1.1\r\n{rest}"), re.DOTALL)
+    assert read_to_end(web, f"HEAD /ready HTTP/1.1\r\n{HOST}\r\nGET / HTTP/1.1\r\n{rest}").endswith("received.")
 
 
 def test_a_405_lists_the_methods_that_the_path_has(web: HttpClient):

@@ -64,6 +64,7 @@ const NO_KEY: Refusal = (
     "send an API key of this gateway as `Authorization: Bearer KEY`",
 );
 const NOT_GET: Refusal = (405, &[(b"Allow", b"GET, HEAD")], NO_WEBSOCKET.2, NO_WEBSOCKET.3);
+const TOO_LONG: Refusal = (414, &[], "invalid_request", "the request's URL is too long");
 const NO_PARAMETERS: Refusal =
     (422, &[], "invalid_request", "this endpoint takes no parameters; subscribe with the first message");
 const NO_WEBSOCKET: Refusal = (426, &UPGRADE, "no_websocket", "this port serves market data over WebSocket only");
@@ -76,6 +77,7 @@ pub fn handshake(input: &[u8], date: &str, is_valid_key: impl Fn(&str) -> bool) 
         Ok(body) => check_subscriber(&head, body, is_valid_key),
         Err(RequestError::Malformed) => Err(NOT_HTTP),
         Err(RequestError::TooLarge) => Err(TOO_LARGE),
+        Err(RequestError::TargetTooLong) => Err(TOO_LONG),
     };
     match result {
         Ok(_) => switch_protocols(&head, date, &mut response),

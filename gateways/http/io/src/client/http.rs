@@ -101,12 +101,13 @@ impl HttpClient {
                 Ok(false) => return,
                 Err(RequestError::Malformed) => break (400, "Invalid HTTP request received."),
                 Err(RequestError::TooLarge) => break (431, "The request's headers are too large."),
+                Err(RequestError::TargetTooLong) => break (414, "The request's URL is too long."),
             }
         };
         if !stream.is_closed && !matches!(self.stage, Stage::Responded) {
             let headers: [Header; 2] = [(b"content-type", b"text/plain; charset=utf-8"), VERSION];
             let (headers, body) = (&headers[..if self.head.is_websocket() { 2 } else { 1 }], text.as_bytes());
-            Response { status, headers, body, omits_body: false, is_last: true }
+            Response { status, headers, body, omits_body: self.head.method() == b"HEAD", is_last: true }
                 .write(&context.date, &mut stream.output);
         }
         stream.report("invalid_request");
