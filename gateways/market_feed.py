@@ -31,7 +31,7 @@ CATCH_UP_TIMEOUT_S = 0.1
 """Time that a query waits for the feed's thread, which may be opening streams."""
 GAP_MAX = 1 << 20
 """A gateway that is more messages behind takes snapshots, because it serves no books while it recovers. A publisher's
-default rate per requester sends this many in about four seconds.
+default rate per requester sends this many in about half a second.
 """
 RETRY_S = 1.0
 LOSS_CHECK_S = 1.0

@@ -42,10 +42,12 @@ class GapRecovery:
         self._stalled_s = self._polled_at = self._retry_at = 0.0
 
     def poll(self) -> bool:
-        """Apply responses and send any requests that are due. Return True if there were responses."""
+        """Apply responses and buffered packets, and send any requests that are due. Return True if more may be left."""
         responses = sum(line.poll_responses() for line in self._lines)
         if responses:
             self._received_at = time.monotonic()
+        if self._books.native().drain():
+            return True
         self._send_requests()
         return responses > 0
 
@@ -56,7 +58,7 @@ class GapRecovery:
             return
         if self._first_missing:
             self._end_gap()
-        if not state.is_current and state.next_number:
+        if not state.is_exact and state.next_number:
             self._request_snapshot(state.next_number)
 
     def _recover(self, first_missing: int) -> None:

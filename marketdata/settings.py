@@ -103,7 +103,8 @@ class PublisherConfig:
     key: The operator's key, which authenticates overrides in the journal. Receivers need none: the data is public.
     key_file: A file that holds the key, instead of `key`.
     listen_beyond_loopback: Allow addresses other than loopback for publishing, requests and responses.
-    requester_bytes_per_s: Maximum response rate per requester.
+    requester_bytes_per_s: Maximum response rate per requester. A receiver catches up only if this exceeds the feed's
+        rate. The default is twice that of 500,000 orders/s.
     requesters_max: Maximum number of requesters served at once.
     segment_bytes: Size of a segment of the public log.
     snapshot_every: Number of commands between snapshots of the publisher's own state, which are stored beside the
@@ -127,7 +128,7 @@ class PublisherConfig:
     key: bytes = field(default=b"", repr=False)
     key_file: InitVar[Path | str | None] = None
     listen_beyond_loopback: bool = False
-    requester_bytes_per_s: Annotated[int, Range(1 << 16)] = 16 << 20
+    requester_bytes_per_s: Annotated[int, Range(1 << 16)] = 128 << 20
     requesters_max: Annotated[int, Range(1, hint="an empty `requests` disables the service")] = 64
     segment_bytes: int = 256 << 20
     snapshot_every: int = SNAPSHOT_EVERY

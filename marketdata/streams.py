@@ -24,6 +24,8 @@ receiver that is evicted.
 """
 LAG_MAX_S = 2.0
 """The lag from which books are not current, as in the gateways."""
+DRAIN_PACKETS_MAX = 2_048
+"""Buffered packets that one duty cycle applies: a window of the feed. A longer cycle would get the receiver evicted."""
 REOPEN_S = 1.0
 """A line whose name is unknown, or that the driver has refused, is retried after this long."""
 
@@ -104,7 +106,7 @@ class ReceiverStreams:
             if self._books.is_all_current:
                 if line.has_request_channel:
                     line.leave_snapshots()
-            elif line.is_live and self._books.feed_state.gap is None:
+            elif line.is_live and (state := self._books.feed_state).gap is None and not state.is_exact:
                 line.join_snapshots()
 
     def change_lines(self, channels: Sequence[ReceiverChannels]) -> None:
@@ -130,7 +132,11 @@ class ReceiverStreams:
         if self._readers and (counts := poll_current(self._native_books, self._readers, now)):
             due_at = math.inf
         else:
-            due_at = now + self._poll_lines()
+            self._native_books.set_drain_budget(DRAIN_PACKETS_MAX)
+            try:
+                due_at = now + self._poll_lines()
+            finally:
+                self._native_books.set_drain_budget(None)
             counts, now = self._books.received_counts, time.monotonic()
         has_received = self._check_feed(*counts, now)
         stale_at = min(self._received_at + SILENCE_S, now + LAG_MAX_S - self._native_books.lag_s)

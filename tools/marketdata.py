@@ -74,7 +74,9 @@ PROCESS_OPTIONS = "key_file", "once", "with_parent", "parent_pid", "log_file", "
     is_flag=True,
     help="Allow channels that other machines can reach. The feed and its requests are not authenticated.",
 )
-@option("--requester-mib-per-s", type=Integer(1), default=16, help="Retransmission rate limit per requester, in MiB/s.")
+@option(
+    "--requester-mib-per-s", type=Integer(1), default=128, help="Retransmission rate limit per requester, in MiB/s."
+)
 @option("--segment-mib", type=Integer(1, 65_536), default=256, help="Public log segment size, in MiB.")
 @retention_options("public log")
 @option("--low-latency", is_flag=True, help="Busy-spin when idle: lowest latency, but uses a whole core.")

@@ -36,6 +36,10 @@ pub struct ReorderBuffer {
 }
 
 impl ReorderBuffer {
+    pub fn is_empty(&self) -> bool {
+        self.packets.is_empty()
+    }
+
     /// Returns the first message number of each packet.
     pub fn first_numbers(&self) -> impl Iterator<Item = u64> + '_ {
         self.packets.keys().copied()

@@ -83,6 +83,8 @@ pub struct Receiver {
     decoded: Vec<(EventPosition, Message)>,
     /// If true, buffered packets wait for [`Receiver::step`] after a gap is filled.
     is_stepping: bool,
+    /// The number of buffered packets that may still be applied; `None` for all.
+    drain_budget: Option<usize>,
     /// True if the packets come from several publishers, any of which may lag.
     is_arbitrating: bool,
 }
@@ -129,9 +131,13 @@ impl Receiver {
         self.next_number > 0 && has_every_book && !self.continuity.is_broken
     }
 
-    /// Returns true if every book is current and there is no gap.
+    /// Returns true if every book is current and no known message remains to be applied.
     pub fn is_all_current(&self) -> bool {
-        self.is_exact() && self.gap().is_none()
+        self.is_exact() && !self.is_behind()
+    }
+
+    fn is_behind(&self) -> bool {
+        !self.reorder_buffer.is_empty() || self.gap().is_some()
     }
 
     /// Returns the gap that blocks the next message.
@@ -179,6 +185,20 @@ impl Receiver {
     /// each packet.
     pub fn enable_stepping(&mut self) {
         self.is_stepping = true;
+    }
+
+    /// Limits the buffered packets that are applied from now on, until the next call. Applying a full buffer takes so
+    /// long that a caller must read its streams in between.
+    pub fn set_drain_budget(&mut self, packets: Option<usize>) {
+        self.drain_budget = packets;
+    }
+
+    /// Applies the buffered packets that an earlier budget has left. Returns true if this one is used up too.
+    pub fn drain(&mut self) -> bool {
+        if !self.is_stepping {
+            self.drain_buffered();
+        }
+        self.drain_budget == Some(0)
     }
 
     /// Expects packets from several publishers. Late packets are then dropped without a continuity check. The first
@@ -261,7 +281,7 @@ impl Receiver {
             (self.next_number, self.joined_number) = (packet.first_number, packet.first_number);
             self.history.begin(self.next_number);
         }
-        let had_gap = self.gap().is_some();
+        let was_behind = self.is_behind();
         self.continuity.check(packet, messages, self.next_number);
         if self.continuity.is_broken {
             self.counts.foreign += 1;
@@ -272,11 +292,9 @@ impl Receiver {
             self.reorder_buffer.push(packet);
         } else {
             self.apply_packet(packet, messages);
-            if !self.is_stepping {
-                self.drain_buffered();
-            }
+            self.drain();
         }
-        self.counts.gaps += u64::from(!had_gap && self.gap().is_some());
+        self.counts.gaps += u64::from(!was_behind && self.gap().is_some());
     }
 
     fn update_end(&mut self, packet: &Packet, messages: &[(EventPosition, Message)]) {
@@ -288,7 +306,9 @@ impl Receiver {
     }
 
     fn drain_buffered(&mut self) {
-        while self.step() {}
+        while self.drain_budget != Some(0) && self.step() {
+            self.drain_budget = self.drain_budget.map(|packets| packets - 1);
+        }
     }
 
     /// Applies the new messages of a packet that starts at or before the next number.

@@ -5,13 +5,14 @@ import time
 from contextlib import ExitStack
 from pathlib import Path
 
+import numpy as np
 import pytest
 
-from seriatim.aeron import CncFile
+from seriatim.aeron import Aeron, CncFile, MessageBatch
 from seriatim.errors import ConfigError
-from seriatim.marketdata import Receiver, recovery, requester
+from seriatim.marketdata import Receiver, recovery, requester, streams
 from seriatim.marketdata.line import Line
-from seriatim.marketdata.outbox import RESTING_TIMEOUT_NS
+from seriatim.marketdata.outbox import RESTING_TIMEOUT_NS, open_stream, outbox_of
 from seriatim.marketdata.rejoin import DELAY_MAX_S, DELAY_MIN_S, PAUSE_S, STEADY_S, RejoinPolicy
 from seriatim.marketdata.settings import MARKET_STREAM
 from seriatim.venue.supervisor.helpers import free_port
@@ -164,3 +165,35 @@ def test_a_receiver_outwaits_a_publisher_that_drops_its_requests(tmp_path: Path,
             deadline = time.monotonic() + 3 * recovery.GIVE_UP_S
             wait_for(lambda: listener.poll() is None or time.monotonic() > deadline)
         listener.check_complete(venue)
+
+
+def test_the_packets_beyond_a_filled_gap_are_applied_over_many_polls(tmp_path: Path, aeron_dir: str, monkeypatch):
+    monkeypatch.setattr(streams, "DRAIN_PACKETS_MAX", 10)
+    with market(tmp_path, aeron_dir) as venue, Receiver(aeron_dir=aeron_dir) as receiver:
+        venue.trade(100)
+        venue.check(receiver)
+        listener, snapshots = Listener(receiver), receiver.feed_state.counts["snapshots"]
+        with monkeypatch.context() as dropping:
+            dropping.setattr(Line, "request", lambda *_: True)
+            miss_messages(venue, 100)
+            wait_for(lambda: listener.poll() is None or receiver.feed_state.gap)
+            venue.trade(5_000)
+            end = venue.next_number()
+            wait_for(lambda: listener.poll() is None or receiver._streams.lines[0].next_number == end)
+        wait_for(listener.poll)
+        assert (receiver.feed_state.next_number, receiver.feed_state.counts["snapshots"]) == (end, snapshots)
+        assert max(map(len, listener.numbers)) < 1_000
+        listener.check_complete(venue)
+
+
+def test_the_publisher_drops_nothing_while_a_subscriber_holds_up_a_fast_feed(aeron_dir: str):
+    count, length, batch = 30_000, 1_000, MessageBatch()  # 100 MB/s, for the 300 ms until an eviction
+    with Aeron(aeron_dir) as aeron, ExitStack() as stack:
+        subscription = aeron.add_subscription("aeron:ipc", 77)
+        outbox = outbox_of(stream := open_stream(aeron, stack, "aeron:ipc", 77))
+        wait_for(lambda: stream.is_connected)
+        for _ in range(count):
+            outbox.send(np.zeros(length, np.uint8), np.zeros(1, np.uint64), np.full(1, length, np.uint64))
+        received = []
+        wait_for(lambda: received.append(subscription.poll_batch(batch)) or (outbox.flush() and not received[-1]))
+        assert (outbox.dropped, outbox.sent) == (0, count)

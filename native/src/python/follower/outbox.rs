@@ -14,8 +14,9 @@ use std::collections::VecDeque;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-/// Market data that is queued beyond this size is dropped. Receivers request it again, or take a snapshot.
-const QUEUED_BYTES_MAX: usize = 8 << 20;
+/// Market data that is queued beyond this size is dropped. Receivers request it again, or take a snapshot. It holds a
+/// feed of 100 MB/s until a stalled subscriber is evicted.
+const QUEUED_BYTES_MAX: usize = 32 << 20;
 /// It is also dropped after this long without progress. A driver evicts a stalled subscriber sooner.
 const STALL_TIMEOUT: Duration = Duration::from_secs(2);
 /// Nothing signals the end of back pressure, so queued packets are offered again: this many times within its duration,

@@ -121,6 +121,14 @@ impl Books {
         self.with(py, |feed| feed.receiver.step())
     }
 
+    fn set_drain_budget(&self, py: Python<'_>, packets: Option<usize>) {
+        self.with(py, |feed| feed.receiver.set_drain_budget(packets));
+    }
+
+    fn drain(&self, py: Python<'_>) -> bool {
+        self.detached(py, |feed| feed.receiver.drain())
+    }
+
     fn state(&self, py: Python<'_>) -> State {
         self.with(py, |FeedReceiver { receiver, .. }| {
             let position = receiver.position();
