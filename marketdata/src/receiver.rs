@@ -157,6 +157,8 @@ impl Receiver {
     /// Call this before that publisher's first packet. The last message applied then counts as missing, so nothing
     /// more is applied until it is repeated or the gap is skipped.
     pub fn require_proof(&mut self) {
+        // Packets that a drain budget has left are the old publisher's, and would hide the gap that asks for the proof.
+        while !self.is_stepping && self.step() {}
         self.continuity.require_proof(self.next_number);
     }
 
@@ -250,8 +252,8 @@ impl Receiver {
     fn accepts_feed(&mut self, feed: u64) -> bool {
         let may_change = !self.is_arbitrating && self.counts.applied == 0 && self.counts.snapshots == 0;
         if self.feed != Some(feed) && (may_change || self.feed.is_none()) {
-            let Self { counts, is_stepping, is_arbitrating, .. } = *self;
-            *self = Self { feed: Some(feed), counts, is_stepping, is_arbitrating, ..Self::default() };
+            let Self { counts, is_stepping, drain_budget, is_arbitrating, .. } = *self;
+            *self = Self { feed: Some(feed), counts, is_stepping, drain_budget, is_arbitrating, ..Self::default() };
         }
         let is_own_feed = self.feed == Some(feed) && !self.continuity.is_broken;
         self.counts.foreign += u64::from(!is_own_feed);

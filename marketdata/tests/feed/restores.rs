@@ -43,6 +43,19 @@ fn the_same_history_continues_once_the_last_message_is_repeated() {
 }
 
 #[test]
+fn packets_that_a_drain_budget_has_left_are_applied_before_the_proof() {
+    let (mut receiver, (venue, blocks)) = (Receiver::default(), history(3, 10));
+    receiver.set_drain_budget(Some(0));
+    for block in [0, 2, 3, 1, 2] {
+        receive(&mut receiver, &blocks[block]);
+    }
+    receiver.require_proof();
+    assert_eq!(receiver.gap(), Some(Gap { from_number: venue.packets.next_number() - 1, count: 1 }));
+    receive(&mut receiver, &blocks[3]);
+    assert!(receiver.is_all_current());
+}
+
+#[test]
 fn another_history_is_foreign_whatever_its_length() {
     for trades in 0..4 {
         let (mut receiver, (venue, _)) = (reconnecting(), history(trades, 1_000));

@@ -106,7 +106,7 @@ impl Books {
     }
 
     fn require_proof(&self, py: Python<'_>) {
-        self.with(py, |feed| feed.receiver.require_proof());
+        self.detached(py, |feed| feed.receiver.require_proof());
     }
 
     fn enable_arbitration(&self, py: Python<'_>) {
