@@ -57,11 +57,12 @@ def never_wait_for_log() -> None:
     """From now on, leave out this process's own log events while standard error is full."""
     handler = Log.handler
 
-    def handle(*event: Any) -> None:
+    def handle(name: str, level: str, event: str, details: dict[str, Any]) -> None:
+        emit = partial(handler, name, level, event, details)
         if threading.current_thread().name == WRITER_THREAD:
-            handler(*event)
+            emit()
         else:
-            write_unless_blocked(partial(handler, *event))
+            write_unless_blocked(emit)
 
     Log.handler = handle
 
