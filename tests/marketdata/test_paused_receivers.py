@@ -167,6 +167,7 @@ def test_a_receiver_outwaits_a_publisher_that_drops_its_requests(tmp_path: Path,
         listener.check_complete(venue)
 
 
+@pytest.mark.system
 def test_the_packets_beyond_a_filled_gap_are_applied_over_many_polls(tmp_path: Path, aeron_dir: str, monkeypatch):
     monkeypatch.setattr(streams, "DRAIN_PACKETS_MAX", 10)
     with market(tmp_path, aeron_dir) as venue, Receiver(aeron_dir=aeron_dir) as receiver:
