@@ -480,7 +480,7 @@ def write_keys(venue: SupervisedNode) -> int:
     with Client(config(venue), name="operator") as operator:
         keys.use_keys(operator, 11, 200)
         keys.let_sessions_expire(config(venue))
-        snapshot_seq = operator.publish("news", b"open")
+        snapshot_seq = operator.publish("news", bytes(8_000))  # a packed block, however the keys were batched
         keys.limit_messages(operator)
         keys.let_sessions_expire(config(venue))
     venue.stop()

@@ -37,6 +37,8 @@ from seriatim.errors import OverrideRefused
 from seriatim.journal import JournalDamaged, JournalReader, Meta, verify
 from seriatim.recorder.event_log import EventLog
 from seriatim.schemas import SCHEMA, Command
+from seriatim.schemas.dynamic import bundled_ir
+from seriatim.schemas.ir import is_same_schema
 from seriatim.sequencer.settings import venue_settings
 from seriatim.tools.drill.coverage import packed_blocks
 from seriatim.tools.journal.inspect import journal_info
@@ -339,6 +341,13 @@ def test_a_recorder_and_a_follower_produce_the_same_events(name: str, journal: P
     if journal_info(journal).skipped:
         with pytest.raises(OverrideRefused):
             seriatim.follow(1, "events", journal=journal, key=b"another")
+
+
+@pytest.mark.parametrize("newest", [name for name, version in SCHEMA_VERSIONS.items() if version == SCHEMA.version])
+def test_a_journal_of_the_newest_schema_version_has_the_current_schema(newest: str, tmp_path: Path):
+    with Meta(unpacked(newest, tmp_path)) as meta:
+        is_current = is_same_schema(meta.schemas()[SCHEMA.version], bundled_ir())
+    assert is_current, "write this journal again, or raise the schema's version if it is released"
 
 
 @pytest.mark.system
