@@ -98,7 +98,7 @@ def entries(venue: CustomerVenue, table: str) -> int:
 def settle(venue: CustomerVenue) -> None:
     """Wait until everything has expired, and the snapshots and the retention have passed that point."""
     wait_for(lambda: entries(venue, "sessions") <= LASTING_SESSIONS and not entries(venue, "idempotency_keys"))
-    assert not entries(venue, "orders")
+    wait_for(lambda: not entries(venue, "orders"))  # the tables are sampled, so a value may predate the last order
     with Client(venue.config, name="filler") as client:
         # The logs then end alike at each measurement, whatever the last round has left of a segment.
         client.publish_many("filler", (os.urandom(10_000) for _ in range(1_200)))
