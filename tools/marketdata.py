@@ -82,7 +82,7 @@ PROCESS_OPTIONS = "key_file", "once", "with_parent", "parent_pid", "log_file", "
 @option("--low-latency", is_flag=True, help="Busy-spin when idle: lowest latency, but uses a whole core.")
 @back_pressure_option
 @option("--once", is_flag=True, help="Build or repair the public log and exit without publishing.")
-@service("publisher state")
+@service("publisher state", trims_heap=True)
 def command(*, key_file: Path | None, once: bool, parent_exited: Callable[[], bool], **options: Any) -> dict[str, Any]:
     """Publish the market data feed of the journal in directory JOURNAL.
 

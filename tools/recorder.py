@@ -76,7 +76,7 @@ from seriatim.venue.runtime.signals import stop_signals
 )
 @back_pressure_option
 @option("--once", is_flag=True, help="Exit after catching up with the journal.")
-@service("recorder state")
+@service("recorder state", trims_heap=True)
 def command(
     *,
     cluster_file: Path | None,

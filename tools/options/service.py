@@ -9,6 +9,7 @@ from typing import Any
 
 import click
 
+from seriatim._common.heap import use_one_arena
 from seriatim.tools.options.param_types import Integer, NonEmptyPath
 from seriatim.tools.options.shared import option
 from seriatim.tools.output import emit
@@ -18,11 +19,12 @@ from seriatim.venue.runtime.parent import continue_without_parent
 from seriatim.venue.runtime.readiness import notifying
 
 
-def service(state_title: str = "") -> Callable[[Callable[..., Any]], Callable[..., None]]:
+def service(state_title: str = "", *, trims_heap: bool = False) -> Callable[[Callable[..., Any]], Callable[..., None]]:
     """Add `--with-parent`, `--parent-pid`, `--log-file` and `--json` to a command, and set up its logs.
 
     The command receives `parent_exited`, a function that returns True if `--with-parent` is set and the parent has
-    exited. With `state_title`, the command returns its final state, which is printed.
+    exited. With `state_title`, the command returns its final state, which is printed. A command that
+    `trims_heap` gets a heap that can be trimmed whole.
     """
     json_help = "Print logs and the final state as JSON lines." if state_title else "Log as JSON lines."
 
@@ -43,6 +45,8 @@ def service(state_title: str = "") -> Callable[[Callable[..., Any]], Callable[..
             if parent_pid is not None and not with_parent:
                 raise click.UsageError("--parent-pid requires --with-parent")
             parent = parent_pid or os.getppid()  # first, because the parent may exit at any time
+            if trims_heap:
+                use_one_arena()
             if with_parent:
                 continue_without_parent()
             with notifying(), nullcontext() if log_file is None else logging_to(log_file):

@@ -2,6 +2,17 @@
 
 import ctypes
 
+M_ARENA_MAX = -8
+"""The parameter of glibc's `mallopt` that limits the number of arenas."""
+
+
+def use_one_arena() -> None:
+    """Have all threads allocate from the main arena, the only one whose free top `trim_heap` can release. Each other
+    one keeps up to twice the largest block that the process has freed. Call it before any thread starts.
+    """
+    if set_option := getattr(ctypes.CDLL(None), "mallopt", None):
+        set_option(M_ARENA_MAX, 1)
+
 
 def trim_heap() -> None:
     """Release the free pages of every arena. glibc otherwise keeps them, so a process stays as large as its largest
