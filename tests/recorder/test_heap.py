@@ -6,29 +6,25 @@ import sys
 from tests.waiting import TIMEOUT_S
 
 PROGRAM = """
-import re
+import os
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
 import click
 
 from seriatim._common.heap import trim_heap
+from seriatim.tools.drill.years.measurements import memory_mib
 from seriatim.tools.options.service import service
-
-
-def anonymous_mib():
-    return int(re.search(r"RssAnon:\\s*(\\d+)", Path("/proc/self/status").read_text())[1]) >> 10
 
 
 @click.command()
 @service(trims_heap=True)
 def command(parent_exited):
-    before = anonymous_mib()
+    before = memory_mib(os.getpid())
     with ThreadPoolExecutor(1) as executor:
         for mib in 24, 20:  # the first block is mapped, and raises glibc's thresholds
             executor.submit(lambda: len(b"x" * (mib << 20))).result()
     trim_heap()
-    print(anonymous_mib() - before)
+    print(memory_mib(os.getpid()) - before)
 
 
 command()
@@ -37,4 +33,4 @@ command()
 
 def test_what_another_thread_has_freed_is_returned_to_the_system():
     result = subprocess.run([sys.executable, "-c", PROGRAM], capture_output=True, check=True, timeout=TIMEOUT_S)
-    assert int(result.stdout) < 5
+    assert float(result.stdout) < 5
