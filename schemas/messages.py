@@ -40,6 +40,7 @@ __all__ = [
     "AssignToUser",
     "AssignedKind",
     "AuctionResult",
+    "AwaitReplies",
     "BlockHeader",
     "Boolean",
     "BustTrade",
@@ -156,6 +157,8 @@ __all__ = [
     "ReplaceOrder",
     "ReplaceOrderExtended",
     "Replaced",
+    "RepliesRequest",
+    "Reply",
     "ReportExecution",
     "ReportTrade",
     "Resend",
@@ -3198,6 +3201,52 @@ class Throttle(Message, schema=SCHEMA, template_id=154, block_length=20):
         self._build(order_limit, reserve_limit, session)
 
 
+class AwaitReplies(Message, schema=SCHEMA, template_id=155, block_length=8):
+    """Asks the node to forward the replies to a session's requests, until its logon ends."""
+
+    __slots__ = ()
+
+    session = Field(UINT32, at=0, id=10002)  # Never reused; 0 is the sequencer itself.
+    session_epoch = Field(UINT32, at=4, id=10003)  # Incremented at each restart (log epoch) or logon (session epoch).
+
+    def __init__(self, *, session: int, session_epoch: int) -> None:
+        self._build(session, session_epoch)
+
+
+class Reply(Message, schema=SCHEMA, template_id=156, block_length=52):
+    """Header of a reply to a session's request. The Publish follows as it is logged."""
+
+    __slots__ = ()
+
+    seq = Field(UINT64, at=0, id=10005)  # of the reply; 0 without a body
+    time = Field(INT64, at=8, id=60)  # Nanoseconds since 1970-01-01T00:00:00Z.
+    reply_to = Field(UINT64, at=16, id=10470)  # of the request; 0 if the node has stopped forwarding
+    recipient = Field(UINT32, at=24, id=10471)  # Never reused; 0 is the sequencer itself.
+    session = Field(UINT32, at=28, id=10002)  # the sender of the reply
+    user = Field(Text(16, "ascii"), at=32, id=553)  # the owner of that session
+    body_length = Field(UINT32, at=48, id=9)  # 0 if forwarding has stopped, or a recorder no longer has the request
+
+    def __init__(
+        self, *, seq: int, time: int, reply_to: int, recipient: int, session: int, user: str, body_length: int
+    ) -> None:
+        self._build(seq, time, reply_to, recipient, session, user, body_length)
+
+
+class RepliesRequest(Message, schema=SCHEMA, template_id=157, block_length=56):
+    """Requests the first reply to each of some requests. The response is Reply frames in FundsChunk messages."""
+
+    __slots__ = ()
+
+    correlation_id = Field(UINT64, at=0, id=10018)  # Chosen by the client and echoed in the response.
+    proof = Field(Bytes(32), at=8, id=10023)  # as in FollowRequest
+    # Name in the venue's user list; empty for the holder of the venue key.
+    user = Field(Text(16, "ascii"), at=40, id=553)
+    requests = VarBytes(UINT16, id=10760)  # at most 64, each a seq (uint64) and the session that sent it (uint32)
+
+    def __init__(self, *, correlation_id: int, proof: bytes, user: str, requests: bytes) -> None:
+        self._build(correlation_id, proof, user, requests)
+
+
 class DefineAsset(Message, schema=SCHEMA, template_id=160, block_length=17):
     """Defines an asset that wallets can hold."""
 
@@ -3746,6 +3795,9 @@ TEMPLATES: Mapping[int, type[Message]] = {
     StateReport.TEMPLATE_ID: StateReport,
     MemberAddresses.TEMPLATE_ID: MemberAddresses,
     Throttle.TEMPLATE_ID: Throttle,
+    AwaitReplies.TEMPLATE_ID: AwaitReplies,
+    Reply.TEMPLATE_ID: Reply,
+    RepliesRequest.TEMPLATE_ID: RepliesRequest,
     DefineAsset.TEMPLATE_ID: DefineAsset,
     DefineFundedInstrument.TEMPLATE_ID: DefineFundedInstrument,
     SetFees.TEMPLATE_ID: SetFees,

@@ -201,6 +201,21 @@
         <field name="reserveLimit" id="10712" type="CommandNumber" description="the last number for any other command"/>
         <field name="session" id="10002" type="SessionId"/>
     </sbe:message>
+    <sbe:message name="AwaitReplies" id="155" sinceVersion="8"
+                 description="Asks the node to forward the replies to a session's requests, until its logon ends.">
+        <field name="session" id="10002" type="SessionId"/>
+        <field name="sessionEpoch" id="10003" type="Epoch"/>
+    </sbe:message>
+    <sbe:message name="Reply" id="156" sinceVersion="8"
+                 description="Header of a reply to a session's request. The Publish follows as it is logged.">
+        <field name="seq" id="10005" type="SequenceNumber" description="of the reply; 0 without a body"/>
+        <field name="time" id="60" type="TimeNs"/>
+        <field name="replyTo" id="10470" type="SequenceNumber" description="of the request; 0 if the node has stopped forwarding"/>
+        <field name="recipient" id="10471" type="SessionId"/>
+        <field name="session" id="10002" type="SessionId" description="the sender of the reply"/>
+        <field name="user" id="553" type="UserName" description="the owner of that session"/>
+        <field name="bodyLength" id="9" type="LengthBytes" description="0 if forwarding has stopped, or a recorder no longer has the request"/>
+    </sbe:message>
     <sbe:message name="Outcome" id="25" description="Outcome of a command that was resent or queried.">
         <field name="clOrdId" id="11" type="ClOrdId"/>
         <field name="orderId" id="37" type="OrderId" description="0 if the command referred to no order"/>
@@ -826,6 +841,13 @@
         <field name="user" id="553" type="UserName"/>
         <field name="onBehalfOf" id="115" type="UserName" description="this user instead of the requester"/>
         <field name="tenant" id="10120" type="SessionName" description="that user's tenant with this label"/>
+    </sbe:message>
+    <sbe:message name="RepliesRequest" id="157" sinceVersion="8"
+                 description="Requests the first reply to each of some requests. The response is Reply frames in FundsChunk messages.">
+        <field name="correlationId" id="10018" type="CorrelationId"/>
+        <field name="proof" id="10023" type="Sha256" description="as in FollowRequest"/>
+        <field name="user" id="553" type="UserName"/>
+        <data name="requests" id="10760" type="varDataEncoding" description="at most 64, each a seq (uint64) and the session that sent it (uint32)"/>
     </sbe:message>
     <sbe:message name="FundsChunk" id="168" sinceVersion="7" description="Header of a chunk of the response to a FundsRequest.">
         <field name="bytesLeft" id="10139" type="uint64" description="in later chunks"/>

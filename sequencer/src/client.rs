@@ -6,6 +6,7 @@ pub mod error;
 pub mod inbox;
 pub mod missed;
 mod pending_commands;
+pub mod reply;
 mod response_rows;
 pub mod rows;
 pub mod session;

@@ -103,7 +103,7 @@ impl<T: Transport> Link<T> {
                         is_lost = true;
                         break;
                     }
-                    EgressFrame::Challenge | EgressFrame::Other => {}
+                    EgressFrame::Challenge | EgressFrame::Reply | EgressFrame::Other => {}
                 }
             }
             true

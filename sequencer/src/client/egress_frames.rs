@@ -1,6 +1,7 @@
 //! Splits the node's egress messages into frames, and finds the session that each is for.
 
 use super::Logon;
+use super::reply::Reply;
 use crate::egress::envelope::EVENT_HEADER_BYTES;
 use crate::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader, aligned};
 use crate::session::gateway_numbers::GatewayNumbers;
@@ -9,7 +10,7 @@ use messages::boolean::Boolean;
 use messages::durability::Durability;
 use messages::refusal_reason::RefusalReason;
 use messages::{
-    ReadBuf, SBE_SCHEMA_VERSION, challenge_codec, copy_to_codec, event_codec, refused_codec, resend_codec,
+    ReadBuf, SBE_SCHEMA_VERSION, challenge_codec, copy_to_codec, event_codec, refused_codec, reply_codec, resend_codec,
     session_opened_codec, throttle_codec,
 };
 
@@ -54,6 +55,8 @@ pub enum EgressFrame {
     Resend,
     /// A session's new throttle. Decode it with [`Throttle::read`](crate::throttle::message::Throttle::read).
     Throttle,
+    /// A reply to a session's request. Decode it with [`Reply::read`].
+    Reply,
     /// A new challenge: the node has no state for this connection.
     Challenge,
     /// A frame that concerns no session.
@@ -79,6 +82,7 @@ impl EgressFrame {
                 let (number, expected) = (fields.number(), fields.expected());
                 Self::Refused { number, session: fields.session(), reason: fields.reason(), expected }
             }
+            reply_codec::SBE_TEMPLATE_ID => return Reply::frame_bytes(bytes).map(|length| (Self::Reply, length)),
             challenge_codec::SBE_TEMPLATE_ID => Self::Challenge,
             resend_codec::SBE_TEMPLATE_ID => Self::Resend,
             throttle_codec::SBE_TEMPLATE_ID => Self::Throttle,
