@@ -43,6 +43,12 @@ class ClusterRecorders:
     user: str = ""
     tls_ca: bytes | None = field(default=None, repr=False)
 
+    def listed(self, channels: Sequence[str], reconnect_s: float) -> RecorderList:
+        """Return the recorders on `channels`, with these settings."""
+        return RecorderList.of_channels(
+            channels, reconnect_s, aeron_dir=self.aeron_dir, tls_ca=self.tls_ca, user=self.user, key=self.key
+        )
+
 
 class _Piece(NamedTuple):
     """Received events of one epoch. All events of the commands before `next_seq` have arrived."""
@@ -68,13 +74,7 @@ class RemoteCursor:
         self._pieces: deque[_Piece] = deque()
         self._count, self._retry_at = 0, 0.0
         self._unread = list(recorders.channels) if once else []  # the recorders whose end has not been reached
-        self._known = RecorderList(
-            recorders.channels,
-            aeron_dir=recorders.aeron_dir,
-            key=recorders.key,
-            user=recorders.user,
-            tls_ca=recorders.tls_ca,
-        )
+        self._known = recorders.listed(recorders.channels, CLIENT_TIMEOUT_S)
         self._finished: list[str] = []
         self._finished_seq = 0
         self.next_seq, self.is_at_end = checkpoint.seq, False
@@ -85,20 +85,12 @@ class RemoteCursor:
         last = self._proof.last if self._proof.spans else Mark(0, 0, 0)
         after = LogPosition(recorders.journal, last.seq, last.epoch, last.time_ns if last.seq else None)
         channels = [*self._unread, *self._finished]
-        # The timeout is divided among the channels. With `once` there is no retry, so each gets all of it.
+        # With `once` there is no retry, so each channel gets the whole timeout.
         timeout_s = CLIENT_TIMEOUT_S * (len(channels) if self._once else 1)
-        address = recorders.aeron_dir, channels if self._once else self._known, None
-        position = (last.seq if event else last.seq + 1), event, after
-        return RemoteSource(
-            address,
-            "events",
-            position,
-            recorders.key,
-            recorders.user,
-            timeout_s=timeout_s,
-            reconnect_s=timeout_s,
-            attributed=True,
-            tls_ca=recorders.tls_ca,
+        listed = recorders.listed(channels, timeout_s) if self._once else self._known
+        start = (last.seq if event else last.seq + 1), event, after
+        return RemoteSource.following(
+            listed, "attributed events", start, timeout_s, shared=not self._once, unhurried=self._once
         )
 
     def _receive(self, events_max: int) -> None:
@@ -178,8 +170,7 @@ class RemoteCursor:
             count += len(pieces[-1].events)
         rows = np.concatenate([piece.events.rows for piece in pieces])
         terms = np.concatenate([piece.events.listings for piece in pieces])
-        # All pieces of a record have the same attribution.
-        attribution = b"".join(dict.fromkeys(piece.events.attribution for piece in pieces))
+        attribution = b"".join(piece.events.attribution for piece in pieces)
         events, next_seq = event_batch(rows[:events_max], terms, attribution), pieces[-1].next_seq
         if count > events_max:
             self._pieces.appendleft(

@@ -48,6 +48,8 @@ pub struct Config {
     pub has_fallback: bool,
     /// True if many sessions share the link, so that none may hold up the others.
     pub is_shared: bool,
+    /// True for a link without sessions that connects to the members only while a read needs them.
+    pub connects_on_demand: bool,
     /// The user that logs on; zeros for the operator.
     pub user: UserName,
     /// That user's key.

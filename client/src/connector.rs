@@ -188,6 +188,11 @@ impl<C: Connection> Connector<C> {
         }
     }
 
+    /// Closes the spare connections until the next poll.
+    pub fn disconnect(&mut self) {
+        self.candidates.iter_mut().for_each(|candidate| *candidate = Candidate::new(candidate.endpoint));
+    }
+
     /// Iterates over the spare connections.
     pub fn peers(&mut self) -> impl Iterator<Item = &mut Peer<C>> {
         self.candidates.iter_mut().filter_map(|candidate| candidate.peer.as_mut())

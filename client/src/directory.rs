@@ -239,6 +239,11 @@ impl Directory {
         self.routes.iter().map(|route| route.channel.clone()).collect()
     }
 
+    /// Returns true while the members may still name recorders.
+    pub fn awaits_recorders(&self) -> bool {
+        self.is_learning && self.learns_recorders && !self.has_response
+    }
+
     /// Returns true if the link should have a connection to `endpoint`.
     pub fn wants(&self, endpoint: Endpoint, in_use: Option<Endpoint>, now_ns: i64) -> bool {
         let Endpoint::Member(index) = endpoint else { return true };

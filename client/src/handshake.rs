@@ -15,10 +15,11 @@ use sequencer::short_frames::CONNECT_TRAILER;
 const RECORDER_PROTOCOL_VERSION: u16 = 3;
 
 /// Initial interval between `Connect`s with new ids, in case the server that read the last one has died. Each costs the
-/// server a new response stream and invalidates the previous challenge, so the interval doubles. A recorder
-/// responds only to a connection's first `Connect`, so it gets the same id each time.
+/// server a new response stream and invalidates the previous challenge, so the interval doubles.
 const RESEND_MIN_NS: i64 = SECOND_NS;
 const RESEND_MAX_NS: i64 = 4 * SECOND_NS;
+/// The interval for a recorder. It responds only to a connection's first `Connect`, so it gets the same id each time.
+const RECORDER_RESEND_NS: i64 = 500 * MS_NS;
 
 /// Interval at which the last `Connect` is repeated unchanged to a silent member, which may have restarted and
 /// forgotten the connection. A member ignores duplicates.
@@ -145,7 +146,10 @@ impl<C: Connection> Peer<C> {
     fn send_connect(&mut self, correlation_id: u64, now_ns: i64) {
         let handshake = &mut self.handshake;
         (handshake.correlation_id, handshake.nonce, handshake.requested_ns) = (correlation_id, None, now_ns);
-        handshake.resend_interval_ns = (2 * handshake.resend_interval_ns).clamp(RESEND_MIN_NS, RESEND_MAX_NS);
+        handshake.resend_interval_ns = match handshake.is_to_recorder() {
+            true => RECORDER_RESEND_NS,
+            false => (2 * handshake.resend_interval_ns).clamp(RESEND_MIN_NS, RESEND_MAX_NS),
+        };
         self.push_connect(now_ns);
     }
 

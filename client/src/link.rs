@@ -1,7 +1,7 @@
 //! A link: sessions that share one connection to the leader. A client is a link with one session.
 //!
 //! Its owner calls [`Link::do_work`] periodically. That keeps the connection and the logons alive whatever the program
-//! does. The program's own calls are in `commands` and `events`, and never wait.
+//! does. The program's own calls are in `commands`, `events`, `reads` and `replies`, and never wait.
 
 mod commands;
 mod discovery;
@@ -10,14 +10,17 @@ mod idling;
 mod ingress;
 mod logons;
 mod presence;
+mod reads;
+mod replies;
 
-use crate::catch_up::{Context, Recorders};
+use crate::catch_up::CatchUps;
 use crate::config::{Claim, Config, EVENTS_PER_POLL, MS_NS};
 use crate::connector::{Connector, ELECTION_NS};
 use crate::directory::Directory;
 use crate::error::{Error, snake_case};
 use crate::event_queue::SpareMemory;
 use crate::handshake::Peer;
+use crate::reader::fetch::{Context, Recorders};
 use crate::session::{Session, State};
 use crate::transport::{Connection, Endpoint, Status, Transport};
 use prefetch::{LINE_BYTES, prefetch_address_to_write};
@@ -76,6 +79,10 @@ pub struct Link<T: Transport> {
     recorders: Recorders<T::Connection>,
     /// The sessions that recover missed events.
     catching_up: BTreeSet<Slot>,
+    catch_ups: CatchUps,
+    reads: reads::Reads<T::Connection>,
+    /// True while a link that connects on demand has no use for the members.
+    is_dormant: bool,
     /// The transport.
     pub transport: T,
     pub(crate) config: Config,
@@ -213,6 +220,9 @@ impl<T: Transport> Link<T> {
             },
             recorders: Recorders::default(),
             catching_up: BTreeSet::new(),
+            catch_ups: CatchUps::default(),
+            reads: reads::Reads::default(),
+            is_dormant: config.connects_on_demand,
             transport,
             config,
             spare_memory: SpareMemory::default(),
@@ -245,13 +255,14 @@ impl<T: Transport> Link<T> {
         self.update_routes();
     }
 
-    /// Closes all sessions and connections, without waiting for responses.
+    /// Closes all sessions, reads and connections, without waiting for responses.
     pub fn close(&mut self) {
         for slot in self.slots().collect::<Vec<_>>() {
             self.close_session(slot);
         }
         (self.active, self.previous, self.connector) = (None, None, None);
-        self.recorders = Recorders::default();
+        self.reads.close();
+        (self.recorders, self.catch_ups) = Default::default();
     }
 
     /// Returns true between [`Link::open`] and [`Link::close`].
@@ -333,8 +344,13 @@ impl<T: Transport> Link<T> {
             self.has_traffic |= self.read(None, now_ns) > HEARTBEATS_MAX;
         }
         self.transport.do_work(now_ns); // after the read, because it may close the streams
-        self.maintain_connection(now_ns);
-        self.learn_addresses(now_ns); // before the logons, so that the recorders are known before any catch-up
+        if self.config.connects_on_demand {
+            self.follow_demand(now_ns);
+        }
+        if !self.is_dormant {
+            self.maintain_connection(now_ns);
+            self.learn_addresses(now_ns); // before the logons, so that the recorders are known before any catch-up
+        }
         if self.active.is_some() {
             self.last_connected_ns = Some(now_ns);
         }
@@ -342,19 +358,37 @@ impl<T: Transport> Link<T> {
         let catching_up: Vec<_> = self.catching_up.iter().copied().collect();
         let is_fetching =
             |slot: &&Slot| self.session(**slot).catch_up.as_ref().is_some_and(|state| state.is_fetching());
-        self.recorders.fetches = catching_up.iter().filter(is_fetching).count();
+        self.catch_ups.fetches = catching_up.iter().filter(is_fetching).count();
         catching_up.into_iter().for_each(|slot| self.catch_up(slot, EVENTS_PER_POLL, now_ns));
+        self.advance_reads(now_ns);
         let tick_interval_ns = self.sessions.all.len() as i64 * TICK_NS_PER_SESSION;
         if now_ns - self.last_tick_ns >= tick_interval_ns.clamp(IDLE_INTERVAL_NS, QUIET_INTERVAL_NS) {
             self.tick(now_ns);
         }
         self.is_busy = !self.flush() && is_program_idle
-            || self.recorders.fetches > 0
+            || self.catch_ups.fetches > 0
+            || self.reads.expects_response
+            || self.is_dormant && self.needs_node(now_ns)
             || self.previous.is_some()
             || self.awaits_new_leader(now_ns)
             || !self.sessions.requests.is_empty()
             || self.connector.as_ref().is_some_and(|connector| connector.expects_response(now_ns));
         if self.is_busy { BUSY_INTERVAL_NS } else { IDLE_INTERVAL_NS }
+    }
+
+    #[inline]
+    fn needs_node(&self, now_ns: i64) -> bool {
+        !self.config.connects_on_demand || now_ns < self.reads.needs_node_until_ns
+    }
+
+    /// Connects to the members while the reads need them, and disconnects afterwards.
+    fn follow_demand(&mut self, now_ns: i64) {
+        let is_dormant = !self.needs_node(now_ns);
+        if std::mem::replace(&mut self.is_dormant, is_dormant) != is_dormant {
+            (self.active, self.last_connected_ns, self.leader_wait) = Default::default();
+            self.connector.as_mut().map(Connector::disconnect);
+            self.directory.connected_ns = now_ns;
+        }
     }
 
     #[inline]
@@ -475,7 +509,7 @@ impl<T: Transport> Link<T> {
 
     /// Takes one step of a session's catch-up, unless its queue holds `queue_limit` events.
     fn catch_up(&mut self, slot: Slot, queue_limit: usize, now_ns: i64) {
-        let Self { transport, recorders, config, .. } = self;
+        let Self { transport, recorders, config, catch_ups, .. } = self;
         let session = self.sessions.get(slot);
         let (progress, context) = (session.queue.progress(), Context { transport, recorders, config, now_ns });
         // Until the next logon the range of missed events may change: a crash may have lost the last of them.
@@ -483,7 +517,7 @@ impl<T: Transport> Link<T> {
         if let Some(catch_up) = &mut session.catch_up {
             if !is_logged_on {
                 catch_up.pause();
-            } else if catch_up.poll(&mut session.queue, queue_limit, self.has_early_outcomes, context) {
+            } else if catch_up.poll(&mut session.queue, queue_limit, self.has_early_outcomes, catch_ups, context) {
                 session.end_catch_up();
             }
         }
@@ -494,7 +528,7 @@ impl<T: Transport> Link<T> {
         if is_complete || has_events {
             self.sessions.mark_ready(slot);
         }
-        if let Some((session, reason)) = self.recorders.refusal.take() {
+        if let Some((session, reason)) = self.catch_ups.refusal.take() {
             self.notice(Notice::RecorderRefused(session, snake_case(reason)));
         }
     }

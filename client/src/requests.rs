@@ -4,7 +4,6 @@ use crate::config::{Claim, Config};
 use engine::message;
 use hmac::{Hmac, KeyInit, Mac};
 use messages::boolean::Boolean;
-use sequencer::client::missed::Missed;
 use sequencer::ingress::credentials::{Credential, SealedCredentials};
 use sequencer::session::drop_copies::CopyPosition;
 use sha2::Sha256;
@@ -15,7 +14,7 @@ pub type Nonce = [u8; 32];
 /// Buffer size, larger than the root block of any of these messages.
 const BYTES_MAX: usize = 256;
 
-fn encoded(write: impl FnOnce(&mut [u8]) -> usize) -> Vec<u8> {
+pub fn encoded(write: impl FnOnce(&mut [u8]) -> usize) -> Vec<u8> {
     let mut bytes = vec![0; BYTES_MAX];
     let length = write(&mut bytes);
     bytes.truncate(length);
@@ -53,8 +52,21 @@ pub fn logon(
     nonce: &Nonce,
 ) -> Vec<u8> {
     let sealed = SealedCredentials::seal(credentials, &config.key, nonce);
-    let (Claim { session, instance, resumes, .. }, trailer) =
-        (*claim, claim_message(claim, &sealed, last_event, copies));
+    let trailer = claim_message(claim, &sealed, last_event, copies);
+    [signed_logon(correlation_id, claim, trailer, config, nonce), sealed.list.into_flattened()].concat()
+}
+
+/// Encodes a logon that resumes no session, with the `StateQuery` for `symbol` unless that is `None`.
+pub fn state_query(correlation_id: u64, symbol: Option<&[u8; 16]>, config: &Config, nonce: &Nonce) -> Vec<u8> {
+    let query = |symbol: &[u8; 16]| {
+        encoded(|buffer| message!(state_query_codec::StateQueryEncoder, buffer, |query| query.symbol(symbol)))
+    };
+    let claim = Claim { resumes: true, ..Claim::new(0) };
+    signed_logon(correlation_id, &claim, symbol.map(query).unwrap_or_default(), config, nonce)
+}
+
+fn signed_logon(correlation_id: u64, claim: &Claim, trailer: Vec<u8>, config: &Config, nonce: &Nonce) -> Vec<u8> {
+    let Claim { session, instance, resumes, .. } = *claim;
     let signed: [&[u8]; 6] =
         [nonce, &session.to_le_bytes(), &instance.to_le_bytes(), &[resumes.into()], &config.user, &trailer];
     let root = encoded(|buffer| {
@@ -63,7 +75,7 @@ pub fn logon(
             logon.user(&config.user).proof(&proof(&config.key, &signed))
         })
     });
-    [root, trailer, sealed.list.into_flattened()].concat()
+    [root, trailer].concat()
 }
 
 /// Returns the `Claim` that follows a logon, or nothing if it would be empty: early releases do not know it.
@@ -98,14 +110,8 @@ pub fn disconnect(session: u32, epoch: u32) -> Vec<u8> {
     })
 }
 
-pub fn events(correlation_id: u64, session: u32, missed: Missed, config: &Config, nonce: &Nonce) -> Vec<u8> {
-    let with_proof = |proof: &[u8; 32]| {
-        encoded(|buffer| {
-            message!(events_request_codec::EventsRequestEncoder, buffer, |request| {
-                request.correlation_id(correlation_id).session(session).user(&config.user).proof(proof);
-                request.from_event(missed.first).to_event(missed.last).epoch(missed.epoch).commands(Boolean::False)
-            })
-        })
-    };
-    with_proof(&proof(&config.key, &[nonce, &with_proof(&[0; 32])]))
+pub fn await_replies(session: u32, epoch: u32) -> Vec<u8> {
+    encoded(|buffer| {
+        message!(await_replies_codec::AwaitRepliesEncoder, buffer, |it| it.session(session).session_epoch(epoch))
+    })
 }

@@ -5,8 +5,12 @@ use crate::config::{EVENTS_PER_POLL, MS_NS};
 use crate::error::{Commands, Error, Seconds, Subject};
 use crate::event_queue::Reservation;
 use crate::link::{IDLE_INTERVAL_NS, Link, Slot};
+use crate::reader::ReadId;
 use crate::transport::Transport;
 use sequencer::throttle::message::Priority;
+
+/// Interval at which a waiting read checks its timeout, and a stream its outage.
+pub const READ_CHECK_NS: i64 = 100 * MS_NS;
 
 /// The condition that ends a wait.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,6 +38,10 @@ pub enum Goal {
     /// The node has all of the session's commands, except those already reported in an error. From the first check
     /// on, the session accepts no more commands, so it must be closed afterwards.
     Delivered(Slot),
+    /// The read has an output or an error. A timeout is not an error.
+    Read(ReadId),
+    /// The same for a reply, which has no timeout of its own to check.
+    Reply(ReadId),
 }
 
 impl Goal {
@@ -90,6 +98,7 @@ impl Wait {
         match (self.goal, self.remaining_ns(now_ns)) {
             (Goal::Capacity(..), _) => MS_NS, // another caller's poll frees the window
             (_, 0) => IDLE_INTERVAL_NS,
+            (Goal::Read(_), remaining_ns) => remaining_ns.min(READ_CHECK_NS),
             (_, remaining_ns) => remaining_ns,
         }
     }
@@ -133,6 +142,7 @@ impl Wait {
             Goal::NextEvents(slot) => {
                 Ok(link.has_events(slot, EVENTS_PER_POLL, now_ns)? || self.has_timed_out(link, slot, now_ns))
             }
+            Goal::Read(id) | Goal::Reply(id) => Ok(link.poll_read(id, now_ns) || is_expired),
             Goal::Ready => Ok(link.poll_ready(now_ns)? || is_expired),
             Goal::Connected | Goal::Reconnected => self.check_connected(link, now_ns),
             Goal::LoggedOn(slot) | Goal::Capacity(slot, _) => self.check_writable(link, slot, now_ns),

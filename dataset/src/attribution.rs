@@ -13,20 +13,13 @@ use crate::writer::{Output, Writer};
 use engine::event::Event;
 use engine::rows::EventRow;
 use fix::client::SessionState;
+use recorder::attribution::{CLIENT_ID, Entry, FUNDS_EVENT, SEQS, SESSION};
 use recorder::encoding::{Decoder, Encoder};
 use recorder::ledger::Ledger;
 use sequencer::collections::by_session::BySession;
 use sequencer::log::frame::SequencedFrame;
 use sequencer::replica::Replica;
 use std::collections::BTreeMap;
-
-/// The kinds of entries.
-const SEQS: u8 = 1;
-const SESSION: u8 = 2;
-const CLIENT_ID: u8 = 3;
-/// An event's changes of funds are stored as the client order id of this number plus the event's index. Release 0.3.0
-/// ignores the id of an event that cannot exist, but refuses a new kind of entry.
-const FUNDS_EVENT: u32 = 1 << 31;
 
 /// Encodes the attribution of the events about orders, record by record.
 pub struct Attributor {
@@ -161,17 +154,6 @@ impl Senders {
     }
 }
 
-/// Returns the user and the name of each session in the attribution of some records; `None` if that is malformed.
-pub fn session_owners(bytes: &[u8]) -> Option<BTreeMap<u32, (&str, &str)>> {
-    let (input, mut owners) = (&mut Decoder(bytes), BTreeMap::new());
-    while !input.0.is_empty() {
-        if let Entry::Session(session, user, name) = Entry::decode(input)? {
-            owners.insert(session, (user, name.unwrap_or_default()));
-        }
-    }
-    Some(owners)
-}
-
 /// Appends to `out` the entries of an attribution that name one of the sorted `sessions`.
 pub fn copy_sessions(mut bytes: &[u8], sessions: &[u32], out: &mut Vec<u8>) {
     let input = &mut Decoder(bytes);
@@ -202,30 +184,6 @@ pub fn funds_texts(bytes: &[u8]) -> Option<Vec<((u64, u32), &str)>> {
         }
     }
     Some(changes)
-}
-
-enum Entry<'a> {
-    Seqs(u64, u64),
-    Session(u32, &'a str, Option<&'a str>),
-    ClientId((u64, u32), Option<&'a str>),
-    Funds((u64, u32), &'a [u8]),
-}
-
-impl<'a> Entry<'a> {
-    fn decode(input: &mut Decoder<'a>) -> Option<Self> {
-        fn text<'a>(input: &mut Decoder<'a>) -> Option<Option<&'a str>> {
-            Some(Some(str::from_utf8(input.bytes()?).ok()?).filter(|text| !text.is_empty()))
-        }
-        match input.unsigned()? {
-            SEQS => Some(Self::Seqs(input.unsigned()?, input.unsigned()?)),
-            SESSION => Some(Self::Session(input.unsigned()?, text(input)??, text(input)?)),
-            CLIENT_ID => match (input.unsigned()?, input.unsigned()?) {
-                (seq, event @ FUNDS_EVENT..) => Some(Self::Funds((seq, event - FUNDS_EVENT), input.bytes()?)),
-                key => Some(Self::ClientId(key, text(input)?)),
-            },
-            _ => None,
-        }
-    }
 }
 
 /// One side of an event about an order.

@@ -1,7 +1,7 @@
 //! The user and the name of each session. Both are kept after the session expires, because its trades can still be
 //! busted.
 
-use crate::names::{Label, unpadded};
+use crate::names::Label;
 use messages::{ReadBuf, close_session_codec, open_session_codec};
 use sequencer::collections::by_session::BySession;
 use sequencer::log::frame::{CommandFrame, MESSAGE_HEADER_BYTES};
@@ -29,11 +29,7 @@ impl Identity {
 
 /// Returns the name under which tables show a user, or the owner of a wallet.
 pub fn owner_label(name: &UserName) -> Label {
-    Label::new(match &*unpadded(name) {
-        "" => "operator",
-        "operator" => "user operator",
-        other => other,
-    })
+    Label::new(&recorder::attribution::owner_label(name))
 }
 
 /// The identity of every session that has been seen. A user's unnamed sessions share one identity.

@@ -2,7 +2,7 @@
 
 use engine::command::TransferAction;
 use engine::funds::DecidedTransfer;
-use std::borrow::Cow;
+pub use recorder::attribution::unpadded;
 use std::fmt::Display;
 
 /// Maximum length of a text that is appended with a single fixed-size copy.
@@ -44,13 +44,6 @@ impl Label {
             out.extend_from_slice(self.text.as_bytes());
         }
     }
-}
-
-/// Returns a name without its padding. A refused command's name may have any bytes: invalid ones become U+FFFD, as do
-/// zeros inside it, so that it cannot pass for a valid name.
-pub fn unpadded(name: &[u8]) -> Cow<'_, str> {
-    let text = String::from_utf8_lossy(&name[..name.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1)]);
-    if text.contains('\0') { text.replace('\0', "\u{fffd}").into() } else { text }
 }
 
 /// Returns the value of a transfer's `kind` column.

@@ -4,6 +4,7 @@ use crate::book::ladder::side_of;
 use crate::collections::NONE;
 use crate::engine::Engine;
 use crate::protocol::command::{Attributes, OrdType, Side, TimeInForce};
+use crate::protocol::rows::{LiveOrderRow, NO_PRICE};
 
 /// A live order as its owner sees it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,6 +33,27 @@ pub struct LiveOrder {
     pub time_in_force: TimeInForce,
     /// The attributes that still apply: no minimum quantity, and no stop price once triggered.
     pub attributes: Attributes,
+}
+
+/// The average price is left at 0, for a caller that knows the fills.
+impl From<LiveOrder> for LiveOrderRow {
+    fn from(order: LiveOrder) -> Self {
+        Self {
+            order_id: order.order_id,
+            cl_ord_id: order.cl_ord_id,
+            price: order.price.unwrap_or(NO_PRICE),
+            stop_price: order.stop_price.unwrap_or(NO_PRICE),
+            quantity: order.quantity,
+            filled: order.filled,
+            average_price: 0.0,
+            instrument: order.instrument,
+            account: order.account,
+            side: order.side as u8,
+            ord_type: order.ord_type as u8,
+            time_in_force: order.time_in_force as u8,
+            reserved: [0; 5],
+        }
+    }
 }
 
 impl Engine {

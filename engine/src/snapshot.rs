@@ -25,6 +25,7 @@ mod writer;
 
 pub use error::{SnapshotError, SnapshotFault};
 pub use format::{FORMAT_VERSION, format_version};
+pub use funds::{WalletBalance, read_balances};
 pub use reader::{Reader, Sections};
 pub use writer::Writer;
 

@@ -28,9 +28,8 @@ from seriatim._common.throttled_log import ThrottledLog
 from seriatim._core.fix import Request
 from seriatim._core.waiter import Waiter
 from seriatim._transport.discovery import Addresses, SharedAddresses, addresses_of
-from seriatim._transport.link_settings import link_settings
-from seriatim._transport.recorder_choice import prefer_recorder_of
-from seriatim._transport.recorder_connection import RecorderConnectionPool, recorder_channel
+from seriatim._transport.link_settings import link_settings, recorder_channel
+from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim._transport.session_claim import Claim
 from seriatim.client._instruments import query_instruments
 from seriatim.cluster.settings.gateways.view import GatewayView
@@ -360,8 +359,6 @@ class FixGateway:
         self._metrics.write(self._status)
         if self._clients:
             self._watch.use()
-        if self._recorder_pool.has_expired:
-            self._recorder_pool.close()
 
     def _handle(self, request: Request) -> None:
         match request:
@@ -414,7 +411,6 @@ class FixGateway:
             self._update_routes()
 
     def _on_connected(self, connection: int, channel: str) -> None:
-        prefer_recorder_of(self._venue, self._addresses, channel)
         # A new leader continues the same log, so clients need not wait for a recorder, which may have failed too.
         if not (self.has_started and self._addresses.is_cluster):
             self._load_instruments()

@@ -10,12 +10,11 @@ from seriatim._common.log import Log
 from seriatim._transport.discovery import addresses_of
 from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim._transport.recorder_query import RecorderQuery
-from seriatim.client._instruments import LAYOUTS, instruments_trailer
+from seriatim.client._instruments import instrument_rows, instruments_query
 from seriatim.config import ClientConfig
-from seriatim.engine.terms import LISTING_WITH_MINIMUMS, with_layout
+from seriatim.engine.terms import LISTING_WITH_MINIMUMS
 from seriatim.errors import SeriatimError
 from seriatim.gateways.fix.quote_assets import QuoteAssetQuery, QuoteAssets
-from seriatim.schemas import FollowEnd, FollowEnded, InstrumentsRequest
 
 log = Log("seriatim.fix")
 
@@ -41,7 +40,6 @@ class InstrumentLookup:
         self._config, self._pool, self._deliver = config, pool, deliver
         self._query: RecorderQuery | None = None
         self._asset_query: QuoteAssetQuery | None = None
-        self._chunks: list[np.ndarray] = []
         self._rows: np.ndarray | None = None
         self._is_requested = self._is_unavailable = self._is_suspended = False
         self._next_query_at = 0.0
@@ -90,15 +88,7 @@ class InstrumentLookup:
             return
         now = time.monotonic()
         if self._query is None and (self._is_requested or self._is_unavailable) and now >= self._next_query_at:
-            self._query = RecorderQuery(
-                self._config,
-                "the instruments",
-                self._build_request,
-                self._config.timeout_s,
-                self._pool,
-                trailer=instruments_trailer,
-                is_current=True,
-            )
+            self._query = instruments_query(self._config, self._pool)
         try:
             result = None if self._query is None else self._advance(self._query)
         except SeriatimError as error:
@@ -122,29 +112,11 @@ class InstrumentLookup:
 
     def _advance(self, query: RecorderQuery) -> tuple[np.ndarray, QuoteAssets] | None:
         """Read the instruments and then the assets, which are thus at least as recent."""
-        if self._asset_query is None and self._receive(query) is not None:
+        if self._asset_query is None and (response := query.poll()) is not None:
+            self._rows = instrument_rows(response)
             self._asset_query = QuoteAssetQuery(self._config, self._pool)
         assets = None if self._asset_query is None else self._asset_query.poll()
         return None if self._rows is None or assets is None else (self._rows, assets)
-
-    def _build_request(self, correlation_id: int, proof: bytes) -> InstrumentsRequest:
-        self._chunks.clear()  # a new connection starts over
-        return InstrumentsRequest(correlation_id=correlation_id, proof=proof, user=self._config.user)
-
-    def _receive(self, query: RecorderQuery) -> np.ndarray | None:
-        """Return all rows once the response has ended. Only then can the connection be reused."""
-        for head, data in query.poll():
-            if isinstance(head, FollowEnded):
-                if self._rows is not None:
-                    return self._rows
-                if head.reason is not FollowEnd.STOPPING:
-                    raise query.refusal_error(head.reason)
-            elif (layout := next((each for each in LAYOUTS if each.itemsize == head.row_bytes), None)) is None:
-                raise query.refusal_error(FollowEnd.UNSUPPORTED_VERSION)
-            else:
-                self._chunks.append(with_layout(np.frombuffer(data, layout), LISTING_WITH_MINIMUMS))
-                self._rows = None if head.rows_left else np.concatenate(self._chunks)
-        return None
 
     def _mark_unavailable(self, reason: str) -> None:
         if not self._is_unavailable:

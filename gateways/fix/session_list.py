@@ -7,23 +7,20 @@ from functools import lru_cache
 import numpy as np
 
 from seriatim._transport.recorder_connection import RecorderConnectionPool
-from seriatim._transport.recorder_query import FINAL_REASONS, RecorderQuery
 from seriatim.client._named_sessions import (
     FIX_SESSION,
     GATEWAY_SESSION,
     GatewaySession,
-    SessionsRequest,
     checksum_of,
     decode_sessions,
     prefix_pages,
+    sessions_query,
 )
 from seriatim.config import ClientConfig
 from seriatim.gateways.fix.admission import BEGIN_STRING, SENDER_COMP_ID, TARGET_COMP_ID, Logon
 from seriatim.gateways.fix.settings import VERSIONS
-from seriatim.schemas import FollowEnd, FollowEnded, GatewaySessionsRequest
 
 SUB_ID = re.compile(r"/(\d+)=((?:[^/]|//)+)", re.ASCII)
-ROW_TYPES = {row.itemsize: row for row in (FIX_SESSION, GATEWAY_SESSION)}
 
 
 @lru_cache(maxsize=16_384)
@@ -54,34 +51,21 @@ class SessionListQuery:
         prefixes: Collection[str],
         checksum: int | None,
     ) -> None:
-        self._make = SessionsRequest(config.user, prefix_pages(prefixes or ["FIX"], 1)[0], checksum)
-        self._rows, self._row_type = bytearray(), GATEWAY_SESSION
-        self._query = RecorderQuery(config, "the FIX sessions", self._request, timeout_s, pool, **self._make.options())
+        self._query = sessions_query(config, pool, prefix_pages(prefixes or ["FIX"], 1)[0], checksum, timeout_s)
+        self._rows = np.empty(0, GATEWAY_SESSION)
 
     @property
     def checksum(self) -> int:
         """The checksum of the result."""
-        return checksum_of(np.frombuffer(self._rows, self._row_type))
+        return checksum_of(self._rows)
 
     def poll(self) -> list[GatewaySession] | None:
         """Return the sessions by ascending id, or None until they have arrived. Raises NoRecorder and FollowRefused."""
-        for head, data in self._query.poll():
-            if not isinstance(head, FollowEnded):
-                if head.row_bytes not in ROW_TYPES:
-                    raise self._query.refusal_error(FollowEnd.UNSUPPORTED_VERSION)
-                self._row_type = ROW_TYPES[head.row_bytes]
-                self._rows += data
-            elif head.reason is FollowEnd.COMPLETE:
-                rows = np.frombuffer(self._rows, self._row_type)
-                return decode_sessions(rows[rows["name"].astype("S3") == b"FIX"])
-            elif head.reason in FINAL_REASONS:
-                raise self._query.refusal_error(head.reason)
-        return None
+        if (response := self._query.poll()) is None:
+            return None
+        self._rows = rows = response.rows("the FIX sessions", GATEWAY_SESSION, FIX_SESSION)
+        return decode_sessions(rows[rows["name"].astype("S3") == b"FIX"])
 
     def close(self) -> None:
         """Disconnect from the recorder. Idempotent."""
         self._query.close()
-
-    def _request(self, correlation_id: int, proof: bytes) -> GatewaySessionsRequest:
-        self._rows = bytearray()  # a new connection starts over
-        return self._make(correlation_id, proof)

@@ -31,7 +31,7 @@ class CustomerKeys:
     """The valid keys."""
 
     def __init__(self, config: Callable[[], ClientConfig], pool: RecorderConnectionPool) -> None:
-        self._config, self._query = config, SharedQuery(self._fetch, pool, self._apply, config())
+        self._config, self._query = config, SharedQuery(self._fetch, pool, self._apply)
         self._by_hash: dict[str, IssueKey] = {}
         self._by_customer: dict[str, tuple[IssueKey, ...]] = {}
         self._position, self._paused_until = (0, 0), 0.0

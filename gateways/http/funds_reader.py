@@ -56,7 +56,7 @@ class FundsReader:
             return None
         if (entry := self._queries.get(key)) is None:
             fetch, last = partial(self._fetch, user, tenant), deque[_Response](maxlen=1)
-            query = SharedQuery(fetch, venue.recorder_pool, last.append, venue.config, threads=self._threads)
+            query = SharedQuery(fetch, venue.recorder_pool, last.append, threads=self._threads)
             entry = self._queries.put(key, (query, last))
         query, last = entry
         try:

@@ -9,7 +9,8 @@ from typing import TypeVar
 
 import numpy as np
 
-from seriatim._transport.recorder_connection import RecorderConnectionPool, recorder_channel
+from seriatim._transport.link_settings import recorder_channel
+from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim.client._instruments import query_instruments
 from seriatim.config import ClientConfig
 from seriatim.engine import Instrument, InstrumentLookupError, InstrumentTable, ListingStatus
@@ -27,7 +28,7 @@ class InstrumentDirectory:
 
     def __init__(self, config: Callable[[], ClientConfig], codec: OrderCodec, pool: RecorderConnectionPool) -> None:
         self._config, self._codec = config, codec
-        self._query = SharedQuery(self._fetch, pool, self._add, config())
+        self._query = SharedQuery(self._fetch, pool, self._add)
         self._table = InstrumentTable(())
         self._by_symbol: dict[str, Instrument] = {}
         """In old journals several may share a symbol; the lowest id wins."""

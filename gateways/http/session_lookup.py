@@ -32,7 +32,6 @@ class SessionLookup:
             lambda pool, check: gateway_rows(venue.config, pool, check, self._wanted.copy().values()),
             venue.recorder_pool,
             self._on_rows,
-            venue.config,
         )
         self._table: dict[str, GatewaySession] = {}
         self.is_supported = True
@@ -65,7 +64,6 @@ class EventWatch:
             lambda pool, check: gateway_rows(venue.config, pool, check, self._watched_at.copy(), self._checksum),
             venue.recorder_pool,
             self._on_rows,
-            venue.config,
             is_watch=True,
         )
         self._checksum: int | None = None

@@ -6,14 +6,10 @@ import threading
 import time
 from collections.abc import Callable, Sized
 from concurrent.futures import ThreadPoolExecutor
-from functools import partial
 from typing import Generic, TypeVar
 
-from seriatim._common.limits import RECORDER_HOLD_S
-from seriatim._transport.discovery import addresses_of
 from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim.client._named_sessions import WATCH_INTERVAL_S
-from seriatim.config import ClientConfig
 from seriatim.errors import Disconnected, SeriatimError
 
 Table = TypeVar("Table", bound=Sized)
@@ -25,10 +21,6 @@ RETRY_S = 0.5
 """Pause after a failed query, because each new connection allocates log buffers."""
 SILENCE_S = 2.0
 """A recorder that has not responded for this long counts as away."""
-POOLED_TIMEOUT_S = 0.75
-"""A query then moves to a new connection, because one to a restarted recorder looks alive for seconds. With
-several recorders a query fails over instead, and a busy machine may be unable to open a connection in time.
-"""
 
 
 class SharedQuery(Generic[Table]):
@@ -42,13 +34,11 @@ class SharedQuery(Generic[Table]):
         query: Query[Table],
         pool: RecorderConnectionPool,
         on_table: Callable[[Table], None],
-        config: ClientConfig,
         *,
         is_watch: bool = False,
         threads: ThreadPoolExecutor | None = None,
     ) -> None:
-        self._pause_s, self._hold_s = (WATCH_INTERVAL_S, RECORDER_HOLD_S) if is_watch else (PAUSE_S, 0.0)
-        self._config = config
+        self._pause_s = WATCH_INTERVAL_S if is_watch else PAUSE_S
         self._query, self._pool, self._on_table = query, pool, on_table
         self._owns_thread = threads is None
         self._thread, self._stopping = threads or ThreadPoolExecutor(1, "seriatim-query"), threading.Event()
@@ -90,7 +80,7 @@ class SharedQuery(Generic[Table]):
         self.unanswered_since = min(self.unanswered_since, self._started_at)
         try:
             self._check_running()
-            table = await asyncio.wrap_future(self._thread.submit(self._fetch))
+            table = await asyncio.wrap_future(self._thread.submit(self._query, self._pool, self._check_running))
         except (SeriatimError, OSError) as error:
             self._next_at = self._started_at + RETRY_S
             return error if isinstance(error, SeriatimError) else Disconnected(f"the query failed: {error}; try again")
@@ -100,19 +90,6 @@ class SharedQuery(Generic[Table]):
             self.as_of = self._started_at
             self._on_table(table)
         return None
-
-    def _fetch(self) -> Table:
-        if self._pool.has_idle and len(addresses_of(self._config).recorders) <= 1:
-            try:
-                return self._query(self._pool, partial(self._check_pooled, time.monotonic()))
-            except TimeoutError:
-                self._pool.close()
-        return self._query(self._pool, self._check_running)
-
-    def _check_pooled(self, began_at: float) -> None:
-        if time.monotonic() > began_at + self._hold_s + POOLED_TIMEOUT_S:
-            raise TimeoutError
-        self._check_running()
 
     def _check_running(self) -> None:
         if self._stopping.is_set():

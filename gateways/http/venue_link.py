@@ -237,8 +237,6 @@ class VenueLink:
         if self._has_lost_connection():  # even while a logon holds the link
             self._on_disconnect()
         self._poll()
-        if self.recorder_pool.has_expired:
-            self._loop.run_in_executor(None, self.recorder_pool.close)
         self._timeout_timer = self._loop.call_later(TIMEOUT_CHECK_S, self._check_timeouts)
 
     def _expire_pending(self) -> None:

@@ -27,6 +27,7 @@ from seriatim.recorder.follow.async_follower import AsyncFollower
 from seriatim.recorder.follow.async_subscription import AsyncSubscription
 from seriatim.recorder.follow.commands import COMMAND_ROW, Commands, SequencedCommand
 from seriatim.recorder.follow.follower import Follower
+from seriatim.recorder.follow.recorder_list import RecorderList
 from seriatim.recorder.follow.remote import RemoteSource
 from seriatim.recorder.follow.sources import FollowedSource, JournalSource, LogSource, ReplicaSource
 from seriatim.recorder.follow.subscription import Subscription
@@ -104,8 +105,11 @@ def follow(
     if VIRTUAL.venue is not None:
         source = VIRTUAL.venue.source(content, *position[:2])
     elif channel is not None:
-        address = driver_folder(aeron_dir or default_aeron_dir()), check_channels(channel), response_channel
-        source = RemoteSource(address, content, position, key, user, attributed=False, tls_ca=tls_ca, **timeouts)
+        folder, channels = driver_folder(aeron_dir or default_aeron_dir()), check_channels(channel)
+        recorders = RecorderList.of_channels(
+            channels, reconnect_s, aeron_dir=folder, egress=response_channel, tls_ca=tls_ca, user=user, key=key
+        )
+        source = RemoteSource.following(recorders, content, position, timeout_s)
     elif content == "order":
         if journal is None:
             raise ConfigError("specify the journal to follow it on this host, or a recorder's channel")

@@ -18,14 +18,14 @@ from seriatim.recorder.follow.bus_request import BusRequest
 from seriatim.recorder.follow.commands import Commands
 from seriatim.recorder.follow.follower import Follower
 from seriatim.recorder.follow.journal_history import JournalHistory
-from seriatim.recorder.follow.remote_bus import RemoteBusSource
+from seriatim.recorder.follow.remote import RemoteSource
 from seriatim.recorder.follow.sources import LogSource, ReplicaSource
 
 
 class BusFollower(Follower):
     """A follower of `Events` with their `commands` and `attribution`. Its batches end with whole commands."""
 
-    def __init__(self, source: LogSource | ReplicaSource | RemoteBusSource, after: LogPosition | None) -> None:
+    def __init__(self, source: LogSource | ReplicaSource | RemoteSource, after: LogPosition | None) -> None:
         super().__init__(source, after=after)
         self._bus_source = source
 
@@ -90,5 +90,5 @@ class VenueBus:
                 self._journal, seq, index, after, key=config.key, reconnect_s=config.reconnect_s, with_messages=True
             )
         else:
-            source = RemoteBusSource(config, (seq, index, after), wanted)
+            source = RemoteSource.subscribing(config, (seq, index, after), wanted)
         return BusFollower(source, after)

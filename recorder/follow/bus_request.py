@@ -9,10 +9,8 @@ MARK = b"messages"
 HEADER = struct.Struct("<8sqI?")
 TOPICS_BYTES_MAX = 896
 """A request must fit one datagram. With longer topics the recorder sends all messages, and the subscriber selects."""
-HEARTBEAT_INTERVAL_S, SILENCE_MAX_S = 0.15, 0.6
-"""The least time between a subscriber's heartbeats, and the silence after which it changes to another recorder. Silence
-is the only sign of a failed member, because the recorder sends through that member's media driver.
-"""
+HEARTBEAT_INTERVAL_S = 0.15
+"""The least time between a subscriber's heartbeats. After four that are missing, it changes to another recorder."""
 
 
 class BusRequest(NamedTuple):

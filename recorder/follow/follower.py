@@ -21,7 +21,7 @@ class Follower(Closeable):
     """The result of `follow`: an endless iterator over batches, and a context manager. Not thread-safe.
 
     It raises FollowerBehind at most once a second. If its journal disappears, it waits `reconnect_s` for a node on a
-    replacement. A remote one that reconnects needs a poll every 50 ms.
+    replacement.
     """
 
     def __init__(self, source: FollowedSource, behind_max: int | None = None, after: LogPosition | None = None) -> None:

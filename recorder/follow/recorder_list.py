@@ -1,19 +1,16 @@
 """The recorders among which a remote follower fails over."""
 
-import math
-import threading
 import time
-from collections.abc import Sequence
-from typing import Any, Protocol, runtime_checkable
+from collections.abc import Callable, Sequence
+from typing import Any, Protocol, Self, runtime_checkable
 
-from seriatim._transport.discovery import Discovery, addresses_of, await_addresses
-from seriatim._transport.recorder_choice import RecorderChoice
+from seriatim._core import client as core
+from seriatim._transport.discovery import addresses_of, open_reader_link, with_learned_members
+from seriatim._transport.link_settings import LinkSettings, reader_settings
 from seriatim.config import ClientConfig
-from seriatim.errors import NoRecorder
 
-DISCOVERY_S = 3.0
-"""Time for which a follower stays connected to the members. Each connection costs them shared memory."""
-REFRESH_INTERVAL_S = 300.0
+SETTINGS_CHECK_S = 0.5
+"""Interval at which a follower looks for changes to its cluster file."""
 
 
 @runtime_checkable
@@ -26,60 +23,50 @@ class ClusterChannels(Protocol):
 
 
 class RecorderList:
-    """The given channels, and if they come from a cluster file, those that its members advertise. `settings` are fields
-    of `ClientConfig`.
+    """A link to the recorders in the `settings`, which may change, and to those that a cluster's members advertise. It
+    keeps what it has learned from one stream to the next.
     """
 
-    def __init__(self, channels: Sequence[str], **settings: Any) -> None:
-        self._channels = channels
-        self._discovery = (
-            Discovery(channels.client_config(**settings)) if isinstance(channels, ClusterChannels) else None
+    def __init__(self, settings: Callable[[], LinkSettings], preferred: str | None = None) -> None:
+        self._current_settings, self._preferred = settings, preferred
+        self._settings, self._check_at = settings(), 0.0
+        self._link: core.Link | None = None
+
+    @classmethod
+    def of_channels(cls, channels: Sequence[str], reconnect_s: float, **settings: Any) -> Self:
+        """The given recorders. `settings` are `aeron_dir`, `egress`, `tls_ca`, `user` and `key`."""
+        if isinstance(channels, ClusterChannels):
+            config = channels.client_config(reconnect_s=reconnect_s, **settings)
+            return cls(lambda: reader_settings(config.current()))
+        fixed = reader_settings(ClientConfig())._replace(
+            members=(), uses_default_recorder=False, learns_recorders=False, reconnect_s=reconnect_s, **settings
         )
-        self._timer: threading.Timer | None = None
-        self._refresh_at = math.inf
+        return cls(lambda: fixed._replace(recorders=tuple(channels)))
 
-    def current(self) -> list[str]:
-        """The channels that are known now."""
-        return list((self._discovery and self._discovery.addresses.recorders) or self._channels)
+    @classmethod
+    def of_client(cls, config: ClientConfig) -> Self:
+        """The recorders of a client, beginning with the leader's if that is known."""
+        learned = with_learned_members(config)
+        return cls(lambda: reader_settings(learned.current()), addresses_of(config).leaders_recorder)
 
-    def refresh(self) -> None:
-        """Ask the members in the background."""
-        if self._discovery is not None:
-            if self._timer is not None:
-                self._timer.cancel()
-            self._discovery.start()
-            self._refresh_at = time.monotonic() + REFRESH_INTERVAL_S
-            self._timer = threading.Timer(DISCOVERY_S, self._discovery.stop)
-            self._timer.daemon = True
-            self._timer.start()
+    @property
+    def link(self) -> core.Link:
+        """The open link. A forked child gets its own."""
+        if self._link is None or self._link.is_forked:
+            self._link = open_reader_link(self._settings)
+            self._link.prefer_recorder(self._preferred or "")
+        return self._link
 
-    def refresh_if_due(self, now: float) -> None:
-        """Refresh periodically, because the recorder in use may be the last known one when it ends."""
-        if now >= self._refresh_at:
-            self.refresh()
+    def follow_settings(self) -> None:
+        """Adopt the changes to the settings, at intervals."""
+        if (now := time.monotonic()) >= self._check_at:
+            self._check_at = now + SETTINGS_CHECK_S
+            if (settings := self._current_settings()) != self._settings:
+                self._settings = settings
+                self.link.reconfigure(settings)
 
     def close(self) -> None:
-        """Disconnect from the members until the next refresh."""
-        if self._discovery is not None and self._timer is not None:
-            self._timer.cancel()
-            self._discovery.stop()
-
-
-class ClientRecorders(RecorderList):
-    """The recorders of a client, beginning with the leader's if that is known. Raises NoRecorder."""
-
-    def __init__(self, config: ClientConfig) -> None:
-        discovery, channels = Discovery(config), addresses_of(config).recorders
-        if not channels and discovery.learns_recorders:
-            channels = await_addresses(config).recorders
-        if not channels:
-            raise NoRecorder(
-                "messages are received from a recorder, but none is configured (ClientConfig.recorder, or `recorder` "
-                "of each member in the cluster file), and no node names one to this user and key"
-            )
-        super().__init__(channels)
-        self._discovery = discovery if discovery.learns_recorders else None
-        self._preferred = RecorderChoice(discovery).channel
-
-    def current(self) -> list[str]:
-        return sorted(super().current(), key=lambda channel: channel != self._preferred)
+        """Close the link, and with it the streams."""
+        link, self._link = self._link, None
+        if link is not None and not link.is_forked:
+            link.close()

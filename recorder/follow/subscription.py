@@ -240,11 +240,6 @@ def subscribe(
     return Subscription[Item](VenueBus(journal, log, config), topics, start=start, events=events)
 
 
-def subscribe_to_replies(config: ClientConfig, session: int, from_seq: int) -> Subscription[SequencedMessage]:
-    """Receive the replies to one of the user's sessions. Internal: it feeds `Client.request`."""
-    return Subscription(VenueBus(None, None, config), (), start=from_seq, recipient=session)
-
-
 def follow_bus(
     from_seq: int,
     *,

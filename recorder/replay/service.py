@@ -26,7 +26,6 @@ from seriatim._common.limits import FOLLOWER_TERM_BYTES
 from seriatim._common.log import Log
 from seriatim._common.throttled_log import ThrottledLog
 from seriatim._core import tls
-from seriatim._transport.recorder_query import split_seq
 from seriatim._transport.tunnel import TunnelBroken, TunnelEnd
 from seriatim.aeron import Aeron, AeronError, Header, StorageSpaceError
 from seriatim.auth._follow_proof import NO_CLUSTER, PROTOCOL_VERSION, has_valid_proof
@@ -49,7 +48,7 @@ from seriatim.recorder.replay.response import Response
 from seriatim.recorder.replay.session import SWEEP_INTERVAL_S, ReplaySession
 from seriatim.recorder.replay.session_source import SessionSource
 from seriatim.recorder.replay.statement_source import StatementSource
-from seriatim.recorder.replay.table_source import ReadBarrier, TableSource
+from seriatim.recorder.replay.table_source import ReadBarrier, TableSource, split_seq
 from seriatim.recorder.replay.waits import Progress, Waits
 from seriatim.schemas import (
     Boolean,

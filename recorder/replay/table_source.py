@@ -1,6 +1,7 @@
 """Responds to a query for a table of the recorder's replica: the instruments, or a user's named sessions."""
 
 import math
+import struct
 import time
 from collections.abc import Callable
 
@@ -14,6 +15,15 @@ from seriatim.sequencer.replica import Replica
 
 STALE_DELAY_S = RECORDER_LAG_S + 1.0
 """Delay before a watch gets a possibly outdated table, so that a client with other recorders fails over first."""
+SEQ_TRAILER, SEQ_MARK = struct.Struct("<8sQ"), b"reflects"
+"""Names the seq that a response must reflect. It precedes a request's other trailer."""
+
+
+def split_seq(trailer: bytes) -> tuple[int, bytes]:
+    """Return the seq that a request's trailer names, or 0, and the rest of the trailer."""
+    if trailer.startswith(SEQ_MARK) and len(trailer) >= SEQ_TRAILER.size:
+        return SEQ_TRAILER.unpack_from(trailer)[1], trailer[SEQ_TRAILER.size :]
+    return 0, trailer
 
 
 class ReadBarrier:

@@ -2,6 +2,7 @@
 //! the start. A [`checkpoint`] is one session's part of the ledger, from which a gateway continues.
 #![forbid(unsafe_code)]
 
+pub mod attribution;
 pub mod checkpoint;
 pub mod cost_basis;
 pub mod day_volumes;

@@ -42,9 +42,6 @@ class VirtualLink:
         self.core.close()
         self._scheduler.wake_log_waiters()  # those that wait for replies
 
-    def recorder_config(self) -> ClientConfig:
-        return self.config
-
 
 class VirtualVenue:
     """The value of `VIRTUAL.venue`."""

@@ -78,8 +78,6 @@ def test_each_subpackage_imports_only_its_allowed_dependencies():
     def is_allowed(path: str, name: str) -> bool:
         if part(path) in ("sequencer", "recorder") and name.startswith("seriatim.cluster.settings."):
             return True  # they enforce the settings that a cluster has left in a journal
-        if (path, name) == ("src/seriatim/client/_replies.py", "seriatim.recorder.follow.subscription"):
-            return True  # a client becomes a subscriber at its first request
         return name.split(".")[1] in {part(path), *BASE, *MAY_IMPORT[part(path)]}
 
     internal_imports = [(path, name) for path, name in PRODUCT_IMPORTS if name.startswith("seriatim.")]

@@ -8,7 +8,7 @@ const HEADER: &str = "include/seriatim.h";
 const SOURCES: [&str; 3] = ["src/lib.rs", "../rust/src/event.rs", "../../engine/src/protocol/rows.rs"];
 /// The schema's enums that rows and errors hold as integers.
 const ENUMS: &str = "side ord_type time_in_force liquidity outcome_kind reject_reason cancel_reason missed_reason \
-                     refusal_reason";
+                     refusal_reason follow_end trading_phase";
 
 #[test]
 fn the_header_is_fresh() {

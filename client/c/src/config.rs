@@ -19,7 +19,8 @@ pub struct SeriatimConfig {
     pub members: *const *const c_char,
     /// Aeron channel for responses; by default they return the way that requests go, also through NAT.
     pub egress: *const c_char,
-    /// Channels of the recorders from which missed events are replayed. By default a local client tries `aeron:ipc`.
+    /// Channels of the recorders that serve queries, subscriptions and missed events. By default a local client tries
+    /// `aeron:ipc`, and that of a cluster learns them.
     pub recorders: *const *const c_char,
     /// Owner of the key; by default the operator.
     pub user: *const c_char,

@@ -1,7 +1,7 @@
 //! Turns errors and panics into a status, and keeps their details for the calling thread.
 
 use seriatim_client::messages::refusal_reason::RefusalReason;
-use seriatim_client::{Commands, Error, PublishError};
+use seriatim_client::{Commands, Error, PublishError, ReadError};
 use std::cell::Cell;
 use std::ffi::c_char;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -18,7 +18,7 @@ pub enum SeriatimStatus {
     Closed = 2,
     /// The node or the media driver is unreachable. The call's command, if any, was not sent.
     Disconnected = 3,
-    /// No node has responded in time to a connection or a first logon.
+    /// No node has responded in time to a connection or a first logon, or a recorder or a reply is late.
     NoResponse = 4,
     /// The node has refused the logon.
     LogonRefused = 5,
@@ -40,6 +40,14 @@ pub enum SeriatimStatus {
     System = 13,
     /// The venue has rejected a published message.
     MessageRejected = 14,
+    /// No recorder is known, or none responds.
+    NoRecorder = 15,
+    /// A recorder has refused a query or a subscription.
+    ReadRefused = 16,
+    /// The position was truncated.
+    PositionGone = 17,
+    /// Messages that were received are lost, by a restore or the crash of a `relaxed` node.
+    LogRewound = 18,
 }
 
 /// The details of a failure. Fields that do not apply are 0.
@@ -48,10 +56,12 @@ pub enum SeriatimStatus {
 pub struct SeriatimError {
     /// The status that the call returned.
     pub status: SeriatimStatus,
-    /// The `SeriatimRefusalReason` of a refused logon or command, or the `SeriatimRejectReason` of a message.
+    /// The `SeriatimRefusalReason` of a refused logon or command, the `SeriatimRejectReason` of a message, or the
+    /// `SeriatimFollowEnd` of a recorder's refusal.
     pub reason: u8,
     /// The number of the first command that was refused or lost, or whose outcome is unknown. For a logon that is
-    /// refused after a restore: the session's last event that the backup has.
+    /// refused after a restore: the session's last event that the backup has. For a subscription: the oldest seq
+    /// that is retained, or the first that was lost.
     pub first: u64,
     /// The number of the last such command.
     pub last: u64,
@@ -88,17 +98,33 @@ pub(crate) fn guarded(body: impl FnOnce() -> Result<(), Error>) -> SeriatimStatu
 
 /// Like [`guarded`], for a function that publishes.
 pub(crate) fn guarded_publish(body: impl FnOnce() -> Result<(), PublishError>) -> SeriatimStatus {
-    let mut rejected = None;
+    guarded_read(|| Ok(body()?))
+}
+
+/// Like [`guarded`], for a function that reads.
+pub(crate) fn guarded_read(body: impl FnOnce() -> Result<(), ReadError>) -> SeriatimStatus {
+    let mut failure = None;
     let status = guarded(|| match body() {
-        Ok(()) => Ok(()),
-        Err(PublishError::Client(error)) => Err(error),
-        Err(error @ PublishError::Rejected(reason)) => {
-            let details = SeriatimError { status: SeriatimStatus::MessageRejected, reason: reason.into(), ..NO_ERROR };
-            rejected = Some(store(details, error.to_string()));
+        Err(ReadError::Client(error)) => Err(error),
+        result => {
+            failure = result.err().map(|error| record_read(&error));
             Ok(())
         }
     });
-    rejected.unwrap_or(status)
+    failure.unwrap_or(status)
+}
+
+#[cold]
+fn record_read(error: &ReadError) -> SeriatimStatus {
+    let (status, reason, first) = match *error {
+        ReadError::Rejected(reason) => (SeriatimStatus::MessageRejected, reason.into(), 0),
+        ReadError::NoRecorder(_) => (SeriatimStatus::NoRecorder, 0, 0),
+        ReadError::Refused(reason, _) => (SeriatimStatus::ReadRefused, reason.into(), 0),
+        ReadError::Gone(oldest, _) => (SeriatimStatus::PositionGone, 0, oldest),
+        ReadError::Rewound(seq) => (SeriatimStatus::LogRewound, 0, seq),
+        _ => (SeriatimStatus::System, 0, 0),
+    };
+    store(SeriatimError { status, reason, first, ..NO_ERROR }, error.to_string())
 }
 
 #[cold]

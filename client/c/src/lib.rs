@@ -7,13 +7,14 @@ mod config;
 mod error;
 mod pointers;
 mod publish;
+mod queries;
+mod subscribe;
 
 use config::SeriatimConfig;
 use error::{SeriatimStatus, guarded};
-use pointers::{many, many_mut, one, one_mut};
-use seriatim_client::{Client, Command, CommandRow, Error, Event, EventRow};
+use pointers::{c_text, many, many_mut, one, one_mut};
+use seriatim_client::{Amount, Client, Command, CommandRow, Error, Event, EventRow};
 use std::ffi::c_char;
-use std::io::Write;
 use std::ptr::null_mut;
 use std::time::Duration;
 
@@ -240,11 +241,15 @@ pub unsafe extern "C" fn seriatim_fee(event: *const EventRow, fee: *mut Seriatim
     // SAFETY: each pointer is null or valid for its type.
     let (event, out) = unsafe { (one(event, "event"), one_mut(fee, "fee")) };
     let (Ok(Some(amount)), Ok(out)) = (event.map(EventRow::fee), out) else { return false };
-    let mut text = [0_u8; 47];
-    _ = write!(&mut text[..], "{amount}"); // at most 39 digits, a sign and a point
-    let (units_low, units_high) = (amount.units as u64, (amount.units >> u64::BITS) as i64);
-    *out = SeriatimFee { units_low, units_high, decimals: amount.decimals, text: text.map(|byte| byte as c_char) };
+    *out = amount.into();
     true
+}
+
+impl From<Amount> for SeriatimFee {
+    fn from(amount: Amount) -> Self {
+        let (units_low, units_high) = (amount.units as u64, (amount.units >> u64::BITS) as i64);
+        Self { units_low, units_high, decimals: amount.decimals, text: c_text(amount) } // 39 digits, a sign and a point
+    }
 }
 
 /// Writes the result of `work` to `out`. Both pointers, which must be null or valid, are checked before it runs.

@@ -3,6 +3,8 @@
 
 use seriatim_client::Error;
 use std::ffi::{CStr, c_char};
+use std::fmt::Display;
+use std::io::Write;
 use std::slice;
 
 fn check<T>(pointer: *const T, count: usize, name: &str) -> Result<(), Error> {
@@ -54,4 +56,11 @@ pub unsafe fn texts(list: *const *const c_char, name: &str) -> Result<Option<Vec
     // SAFETY: the elements are valid up to the first null, at which reading stops.
     let element = |index| unsafe { one(list.add(index), name).and_then(|element| text(*element, name)) }.transpose();
     (!list.is_null()).then(|| (0..).map_while(element).collect()).transpose()
+}
+
+/// Formats a value as a string that ends with NUL, and so has at most `N - 1` bytes.
+pub fn c_text<const N: usize>(value: impl Display) -> [c_char; N] {
+    let mut text = [0_u8; N];
+    _ = write!(&mut text[..N - 1], "{value}");
+    text.map(|byte| byte as c_char)
 }

@@ -94,13 +94,13 @@ pub unsafe extern "C" fn seriatim_publish_many(
 }
 
 /// Copies a string, which must be null or end with NUL.
-unsafe fn required_text(pointer: *const c_char, name: &str) -> Result<String, Error> {
+pub(crate) unsafe fn required_text(pointer: *const c_char, name: &str) -> Result<String, Error> {
     // SAFETY: a string that is not null ends with NUL, and `one` rejects null.
     unsafe { one(pointer, name).and_then(|_| text(pointer, name)).map(Option::unwrap_or_default) }
 }
 
 /// Converts an optional key, which must be null or valid.
-unsafe fn read_key(key: *const SeriatimKey) -> Result<Option<Key>, Error> {
+pub(crate) unsafe fn read_key(key: *const SeriatimKey) -> Result<Option<Key>, Error> {
     if key.is_null() {
         return Ok(None);
     }

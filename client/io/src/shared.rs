@@ -3,6 +3,7 @@
 //! One mutex guards the state machine. No thread holds it while it waits, and the conductor takes it for microseconds,
 //! ten to a hundred times per second, so the program's calls rarely contend for it.
 
+mod read_waiting;
 mod waiting;
 
 use crate::checked_lock::{self, Entered};
@@ -11,6 +12,7 @@ use aeron_io::conductor::BroadcastParker;
 use client::config::{Config, MS_NS};
 use client::error::Error;
 use client::link::{Link, QUIET_INTERVAL_NS};
+use read_waiting::ReadWaiters;
 use std::mem::ManuallyDrop;
 use std::ops::{Deref, DerefMut};
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
@@ -40,6 +42,7 @@ struct Shared {
 struct State {
     link: AeronLink,
     waiters: Waiters,
+    read_waiters: ReadWaiters,
     /// Set during the conductor's long park, with the time at which that began.
     parked_conductor: Option<(Arc<BroadcastParker>, i64)>,
     /// Incremented to end the conductor thread.
@@ -93,8 +96,9 @@ impl SharedLink {
         REGISTER_FORK_HANDLER.call_once(|| _ = unsafe { libc::pthread_atfork(None, None, Some(count_fork)) });
         let mut link = Link::new(config, AeronTransport::new(channels.aeron_dir.clone()));
         link.transport.set_channels(&channels);
-        let (waiters, parked_conductor, turn) = Default::default();
-        let state = ManuallyDrop::new(Mutex::new(State { link, waiters, parked_conductor, generation: 0 }));
+        let (waiters, read_waiters, parked_conductor, turn) = Default::default();
+        let state =
+            ManuallyDrop::new(Mutex::new(State { link, waiters, read_waiters, parked_conductor, generation: 0 }));
         Self(Arc::new(Shared { state, start: Instant::now(), forks: FORKS.load(Ordering::Relaxed), turn }))
     }
 

@@ -191,7 +191,9 @@ impl Transport for AeronTransport {
             Server { resolver: resolver.unwrap_or_else(|| Resolver::new(channel)), egress }
         };
         self.members.extend(members.iter().map(|channel| server(channel, true)));
-        self.recorders.extend(recorders.iter().map(|channel| server(channel, !channel.starts_with(IPC))));
+        // A channel for a remote node's responses does not apply to a local recorder.
+        let uses_egress = |channel: &str| members.is_empty() || !channel.starts_with(IPC);
+        self.recorders.extend(recorders.iter().map(|channel| server(channel, uses_egress(channel))));
     }
 
     fn open(&mut self, endpoint: Endpoint) -> AeronConnection {

@@ -1,6 +1,7 @@
 //! The blocking client: each call waits for a [`Goal`] of the state machine, and then acts under the same lock.
 
 pub mod publish;
+mod read;
 
 use crate::command::Command;
 use crate::config::{Config, nanoseconds};

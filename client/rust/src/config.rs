@@ -22,7 +22,7 @@ pub struct Config {
     pub members: Vec<String>,
     /// Aeron channel for responses; by default they return the way that requests go, also through NAT.
     pub egress: Option<String>,
-    /// Channels of the recorders from which missed events are replayed. By default a local client tries `aeron:ipc`,
+    /// Channels of the recorders that serve queries, subscriptions and missed events. By default a local client tries `aeron:ipc`,
     /// and that of a cluster learns them.
     pub recorders: Option<Vec<String>>,
     /// Owner of the key; empty for the operator.
@@ -90,6 +90,7 @@ impl Config {
             uses_default_recorder: self.recorders.is_none(),
             has_fallback: false,
             is_shared: false,
+            connects_on_demand: false,
             user: user.ok_or_else(|| format!("user is {:?}; use up to 16 ASCII characters, no spaces", self.user))?,
             key: self.key_file.as_deref().map(read_key).transpose()?.unwrap_or_default(),
             timeout_ns: nanoseconds(self.timeout),

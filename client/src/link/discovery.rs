@@ -46,6 +46,7 @@ impl<T: Transport> Link<T> {
             (config.recorders, config.uses_default_recorder) = (recorders.len(), false);
             config.recorder_channels = recorders;
             self.recorders.on_new_list();
+            self.catch_ups.next_discovery_ns = 0;
             for slot in &self.catching_up {
                 if let Some(catch_up) = &mut self.sessions.get(*slot).catch_up {
                     catch_up.pause();

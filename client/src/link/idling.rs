@@ -30,7 +30,7 @@ impl<T: Transport> Link<T> {
     /// Returns a value that changes whenever a wait may end without a new message.
     #[inline]
     pub fn changes(&self) -> u64 {
-        2 * (self.sessions.changes + self.connections) + u64::from(self.is_settled())
+        2 * (self.sessions.changes + self.connections + self.reads.changes()) + u64::from(self.is_settled())
     }
 
     /// Reads what has arrived before the caller announced its park, and returns the longest time for which it may park.
@@ -38,8 +38,11 @@ impl<T: Transport> Link<T> {
     pub fn before_park(&mut self, now_ns: i64) -> i64 {
         let changes = self.changes();
         self.read_all(now_ns);
-        if self.active.is_none() || self.config.is_cluster && self.is_quiet(now_ns) {
+        let is_connecting = self.active.is_none() && self.needs_node(now_ns) || self.reads.is_unsettled;
+        if is_connecting || self.config.is_cluster && !self.is_dormant && self.is_quiet(now_ns) {
             self.do_work(now_ns); // another member may have announced a new leader
+        } else {
+            self.advance_reads(now_ns);
         }
         match self.is_settled() {
             _ if self.changes() != changes => 0,
@@ -49,10 +52,11 @@ impl<T: Transport> Link<T> {
         }
     }
 
-    /// Returns true if the link is connected, and has no logon, catch-up or send in progress.
+    /// Returns true if the link is connected as far as it needs to, and has no logon, catch-up or send in progress.
     #[inline]
     fn is_settled(&self) -> bool {
         let has_sessions_in_progress = !(self.sessions.logging_on.is_empty() && self.catching_up.is_empty());
-        self.active.is_some() && !has_sessions_in_progress && !self.has_unsent()
+        let is_connected = self.active.is_some() || self.is_dormant && self.reads.barriers.is_empty();
+        is_connected && !has_sessions_in_progress && !self.reads.is_unsettled && !self.has_unsent()
     }
 }

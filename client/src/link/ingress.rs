@@ -2,11 +2,13 @@
 
 use super::logons::{KEY_PROOF_ID, LogonResponse};
 use super::{Link, PREFETCH_SESSIONS, Sessions, Slot};
+use crate::reader::replies::Replies;
 use crate::session::{Resend, State};
 use crate::transport::{Connection, Status, Transport};
 use messages::refusal_reason::RefusalReason;
 use sequencer::client::EGRESS_FRAME_BYTES_MIN;
 use sequencer::client::egress_frames::{EgressFrame, Opened, frames, read_resend};
+use sequencer::client::reply::Reply;
 use sequencer::node::leadership::Leadership;
 use sequencer::throttle::message::Throttle;
 
@@ -45,7 +47,9 @@ impl<T: Transport> Link<T> {
 
     #[inline]
     fn read_up_to(&mut self, reader: Option<Reader>, ahead_bytes: usize, now_ns: i64) -> usize {
-        let Self { active: Some(peer), sessions, config, .. } = self else { return 0 };
+        let Self { active: Some(peer), sessions, config, reads, connections, .. } = self else { return 0 };
+        // A reply or the node's state may follow any number of unread events.
+        let awaits_node = reads.awaits_node();
         let unshared_slot = sessions.all.first().and_then(Option::as_ref).filter(|_| !config.is_shared).map(|_| 0);
         let (mut is_lost, mut responses) = (false, Vec::new());
         let handshake = &mut peer.handshake;
@@ -61,12 +65,13 @@ impl<T: Transport> Link<T> {
             is_lost = Leadership::read(message).is_some_and(|it| handshake.on_leadership(&it).is_some());
             if let Some(session) = unshared_slot.map(|slot| sessions.get(slot)) {
                 match reader {
+                    _ if matches!(session.state, State::Migrating { .. }) => return false,
+                    _ if awaits_node => {}
                     Some((_, queue_limit)) if session.is_logged_on() && session.is_caught_up() => {
                         let len = session.queue.len();
                         let fits = len == 0 || len + message.len() / EGRESS_FRAME_BYTES_MIN <= queue_limit;
                         return fits.then(|| session.decode(message, now_ns)).is_some();
                     }
-                    _ if matches!(session.state, State::Migrating { .. }) => return false,
                     _ if session.has_read_ahead(ahead_bytes) => return false,
                     _ => {}
                 }
@@ -91,6 +96,9 @@ impl<T: Transport> Link<T> {
                     EgressFrame::Refused { number: KEY_PROOF_ID, reason, .. } => {
                         sessions.key_denied_ns = (reason == RefusalReason::LogonDenied).then_some(now_ns);
                     }
+                    EgressFrame::Refused { number, reason, .. } if reads.barriers.contains(number) => {
+                        is_lost |= !reads.barriers.on_refusal(number, reason);
+                    }
                     EgressFrame::Refused { session, .. } => {
                         let logged_on = unshared_slot.filter(|slot| sessions.get(*slot).is_logged_on());
                         sessions.deliver(logged_on.or_else(|| sessions.route(session)), bytes, reader, now_ns);
@@ -103,11 +111,14 @@ impl<T: Transport> Link<T> {
                         is_lost = true;
                         break;
                     }
+                    EgressFrame::Reply if awaits_node => sessions.on_reply(bytes, &mut reads.replies),
+                    EgressFrame::Other if awaits_node => reads.barriers.on_frame(bytes, *connections),
                     EgressFrame::Challenge | EgressFrame::Reply | EgressFrame::Other => {}
                 }
             }
             true
         });
+        reads.notify_replies();
         responses.into_iter().for_each(|response| self.on_logon_response(response, now_ns));
         if is_lost {
             self.drop_connection();
@@ -145,6 +156,15 @@ impl<C: Connection> Sessions<C> {
     #[inline]
     fn recipient(&self, session: u32) -> Option<Slot> {
         self.sole_slot.or_else(|| self.route(session))
+    }
+
+    #[inline(never)]
+    fn on_reply(&mut self, frame: &[u8], replies: &mut Replies) {
+        if let Some(reply) = Reply::read(frame)
+            && let Some(slot) = self.route(reply.recipient)
+        {
+            replies.on_frame(slot, &reply);
+        }
     }
 
     /// Applies a throttle at once, ahead of its session's unread frames.

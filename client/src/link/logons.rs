@@ -90,6 +90,7 @@ impl<T: Transport> Link<T> {
         self.sessions.set_state(slot, State::Closed);
         self.sessions.get(slot).close();
         self.catching_up.remove(&slot);
+        self.end_replies(slot);
         self.flush();
     }
 
@@ -201,6 +202,7 @@ impl<T: Transport> Link<T> {
         self.sessions.routes.replace(opened.logon.session, slot as u32 + 1);
         self.sessions.sole_slot = opened.correlation_id.is_none().then_some(slot);
         self.sessions.mark_ready(slot);
+        self.renew_replies(slot);
     }
 
     fn on_refused(&mut self, correlation_id: u64, reason: RefusalReason, expected: u64, now_ns: i64) {

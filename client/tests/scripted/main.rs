@@ -337,7 +337,7 @@ fn sessions_reuse_a_recorder_connection_once_the_previous_response_has_ended() {
     script.run(1);
     assert_eq!([second, third].map(|slot| script.poll(slot).unwrap().len()), [1, 1]);
     assert_eq!((script.wires(Endpoint::Recorder(0)).count(), requested()), (1, 3));
-    script.run(1_100);
+    script.run(2_100);
     assert!(recorder.borrow().is_closed);
 }
 
@@ -366,7 +366,7 @@ fn a_late_challenge_to_the_first_connect_counts_because_a_recorder_sends_no_othe
     let mut script = Script::new(Config { recorders: 1, ..Config::default() });
     let node = script.accept(NODE, None);
     script.log_on(&node, 1, 5, None);
-    script.run(1_500);
+    script.run(750);
     let recorder = Rc::clone(script.wires(Endpoint::Recorder(0)).next().unwrap());
     let [first, _] = requests(&recorder, connect_codec::SBE_TEMPLATE_ID)[..] else { panic!("not two connects") };
     challenge(&recorder, first, None);

@@ -104,20 +104,66 @@ pub struct EventRow {
     pub reserved: [u8; 1],
 }
 
+/// Reads a row's fields in their order.
+macro_rules! read_row {
+    ($bytes:ident; $($type:ty: $($field:ident)+;)+) => {{
+        let mut rest = &$bytes[..];
+        Self { $($($field: <$type>::from_le_bytes(take(&mut rest)),)+)+ reserved: Default::default() }
+    }};
+}
+
 impl EventRow {
     /// Reads a row as a recorder sends it.
     pub fn from_le_bytes(bytes: &[u8; size_of::<Self>()]) -> Self {
-        let mut rest = &bytes[..];
-        macro_rules! read {
-            ($($type:ty: $($field:ident)+;)+) => {
-                Self { $($($field: <$type>::from_le_bytes(take(&mut rest)),)+)+ reserved: [0] }
-            };
-        }
-        read! {
+        read_row! {
+            bytes;
             u64: seq; i64: time_ns; u64: number order_id cl_ord_id orig_cl_ord_id; i64: price quantity leaves;
             u64: contra_order_id contra_cl_ord_id; i64: contra_leaves;
             u32: contra_session session index instrument account; u16: template;
             u8: kind side ord_type time_in_force reason liquidity priority_kept flags outcome;
+        }
+    }
+}
+
+/// A live order of a session. The numpy dtype `LIVE_ORDER` has the same layout.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+#[repr(C)]
+pub struct LiveOrderRow {
+    /// Order id, assigned by the engine.
+    pub order_id: u64,
+    /// Client order id.
+    pub cl_ord_id: u64,
+    /// Limit price in ticks, or `NO_PRICE`.
+    pub price: i64,
+    /// Stop price in ticks until the order is triggered, or `NO_PRICE`.
+    pub stop_price: i64,
+    /// Total quantity in lots, including fills.
+    pub quantity: i64,
+    /// Filled quantity in lots.
+    pub filled: i64,
+    /// The average price of the fills in ticks, or 0.
+    pub average_price: f64,
+    /// Instrument id.
+    pub instrument: u32,
+    /// Account given by the client.
+    pub account: u32,
+    /// A `Side`.
+    pub side: u8,
+    /// An `OrdType`.
+    pub ord_type: u8,
+    /// A `TimeInForce`.
+    pub time_in_force: u8,
+    /// Zeros.
+    pub reserved: [u8; 5],
+}
+
+impl LiveOrderRow {
+    /// Reads a row as a recorder sends it.
+    pub fn from_le_bytes(bytes: &[u8; size_of::<Self>()]) -> Self {
+        read_row! {
+            bytes;
+            u64: order_id cl_ord_id; i64: price stop_price quantity filled; f64: average_price;
+            u32: instrument account; u8: side ord_type time_in_force;
         }
     }
 }

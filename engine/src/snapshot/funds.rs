@@ -103,8 +103,7 @@ impl Engine {
     }
 
     fn load_owner_rates(&mut self, reader: &mut Reader) -> Result<(), SnapshotError> {
-        let load_key = |reader: &mut Reader| Ok((reader.name()?, reader.optional_u32()?));
-        reader.sorted_list(load_key, |reader, (owner, instrument)| {
+        reader.sorted_list(load_rates_key, |reader, (owner, instrument)| {
             let is_funded = |id| self.listed_book(id).is_ok_and(|book| self.funds.is_funded(book));
             reader.check(is_trading_owner(&owner) && instrument.is_none_or(is_funded), "invalid scope of fee rates")?;
             self.funds.set_rates((owner, instrument), Some(load_rates(reader)?));
@@ -166,6 +165,44 @@ impl Engine {
             reader.check(funds.withdrawals.count() <= WITHDRAWALS_MAX, "too many withdrawals")
         })
     }
+}
+
+/// The balance of one wallet.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct WalletBalance {
+    /// The account, as given in orders.
+    pub account: u32,
+    /// The asset's name.
+    pub asset: String,
+    /// The total.
+    pub total: Amount,
+    /// The part of the total that is reserved for live orders and pending withdrawals.
+    pub held: Amount,
+}
+
+/// Reads the wallets from the payload of [`Engine::write_funds`] for one owner.
+pub fn read_balances(payload: &[u8]) -> Result<Vec<WalletBalance>, SnapshotError> {
+    let (reader, mut assets, mut balances) = (&mut Reader::new(payload, *b"FUND"), Vec::new(), Vec::new());
+    reader.sorted_list(Reader::name, |reader, name| reader.u8().map(|decimals| assets.push((name, decimals))))?;
+    reader.sorted_list(Reader::u32, |reader, id| {
+        let _ = (load_terms(reader, id)?, reader.name()?, reader.name()?, load_rates(reader)?, reader.u32()?);
+        reader.flag().map(drop)
+    })?;
+    reader.sorted_list(load_rates_key, |reader, _| load_rates(reader).map(drop))?;
+    reader.sorted_list(load_wallet_id, |reader, WalletId { account, asset, .. }| {
+        let index = assets.binary_search_by_key(&asset, |(name, _)| *name);
+        let (_, decimals) = assets[index.map_err(|_| reader.invalid("undefined asset"))?];
+        let [total, held] = [reader.i128()?, reader.i128()?].map(|units| Amount { units, decimals });
+        let asset = String::from_utf8_lossy(&asset).trim_end_matches('\0').into();
+        balances.push(WalletBalance { account, asset, total, held });
+        Ok(())
+    })?;
+    Ok(balances)
+}
+
+fn load_rates_key(reader: &mut Reader) -> Result<(UserName, Option<u32>), SnapshotError> {
+    Ok((reader.name()?, reader.optional_u32()?))
 }
 
 fn save_wallet_id(id: &WalletId, out: &mut Writer) {

@@ -107,6 +107,11 @@ pub struct Reader<'a> {
 }
 
 impl<'a> Reader<'a> {
+    /// Reads the payload of a section that stands alone.
+    pub(super) fn new(bytes: &'a [u8], section: [u8; 4]) -> Self {
+        Self { bytes, cursor: 0, end: bytes.len(), field_offset: 0, section }
+    }
+
     /// Unless `is_valid`, fails with `message` at the offset of the last field read.
     #[inline]
     pub fn check(&self, is_valid: bool, message: &'static str) -> Result<(), SnapshotError> {

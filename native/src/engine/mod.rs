@@ -1,4 +1,3 @@
 //! The layouts of the instrument and order rows that several bindings pass to NumPy.
 
 pub mod instruments;
-pub mod orders;

@@ -3,7 +3,6 @@
 use super::buffer::{Buffer, slice_bytes};
 use super::error::exception;
 use super::follower::excerpt::Excerpt;
-use dataset::attribution::session_owners;
 use engine::event::RejectReason;
 use engine::logic::LOGIC_VERSION;
 use engine::rows::EventRow;
@@ -11,6 +10,7 @@ use messages::{origin_codec, publish_codec, rejected_codec};
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyList, PyString, PyTuple, PyType};
+use recorder::attribution::session_owners;
 use sequencer::event_log::selection::Selection;
 use sequencer::event_log::session_commands::{BusCommand, bus_commands};
 use sequencer::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader};

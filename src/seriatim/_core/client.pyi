@@ -1,20 +1,34 @@
 from collections.abc import Sequence
-from typing import Any, Self, TypedDict, final, type_check_only
+from typing import Any, Generic, Literal, Self, TypeAlias, TypedDict, TypeVar, final, type_check_only
 
 from numpy.typing import NDArray
+
+from seriatim._core.bus import Selection
 
 __all__ = [
     "Batch",
     "Link",
     "PacedLoad",
+    "Read",
     "Request",
     "Session",
+    "WokenReads",
     "encode_order",
     "load_link",
     "load_messages",
     "load_session",
     "message_rejected",
 ]
+
+_T_co = TypeVar("_T_co", covariant=True)
+
+Position: TypeAlias = tuple[bytes, int, int, int, int | None]
+"""The journal's id, the next seq and event index, and the epoch and time of the last command that was read."""
+StreamOutput: TypeAlias = Literal[True] | str | tuple[Position, int, bytes, bytearray, bytearray, bytes, bytes]
+"""True when the stream opens, the reason for a lost connection, or a batch: its end; the first seq and the blocks of
+commands; the rows, terms, attribution and bus commands of events.
+"""
+MessageFields: TypeAlias = tuple[int, int, str, bytes, int, str, int]
 
 @type_check_only
 class Logon(TypedDict):
@@ -41,6 +55,63 @@ class Request:
         """Block until the request is complete, and return its events as EVENT rows, if there are any."""
     def cancel(self) -> None:
         """Abandon the request, and return its events to the session, even after `finish`."""
+
+@final
+class Read(Generic[_T_co]):
+    """A read of a link, which continues in the background until `close`; see `client/src/reader.rs`."""
+
+    @staticmethod
+    def state(link: Link, what: str, symbol: str, timeout_s: float) -> Read[tuple[int, int, int | None]]: ...
+    @staticmethod
+    def query(
+        link: Link,
+        what: str,
+        forms: Sequence[tuple[int, bytes, int, bytes]],
+        freshness: str,
+        timeout_s: float,
+        is_patient: bool,
+    ) -> Read[tuple[int, bytes, bytearray]]:
+        """A form is the oldest schema version that knows a request, the request, its proof's offset and its trailer.
+        The output is the index of the form that was sent, the last header and the payload.
+        """
+    @staticmethod
+    def history(
+        link: Link, session: int, first: int, last: int, timeout_s: float
+    ) -> Read[tuple[int, bytes, bytes] | Literal[True]]:
+        """The outputs are epochs with their rows and commands, and then True."""
+    @staticmethod
+    def follow(
+        link: Link, content: str, start: Position, timeout_s: float, is_unhurried: bool
+    ) -> Read[StreamOutput]: ...
+    @staticmethod
+    def subscribe(
+        link: Link, selection: Selection | None, from_time_ns: int, start: Position, timeout_s: float
+    ) -> Read[StreamOutput]: ...
+    @property
+    def id(self) -> int: ...
+    @property
+    def is_ready(self) -> bool:
+        """True if `take` has an output or an error."""
+    def poll(self) -> _T_co | None:
+        """Receive without blocking, check the timeout, and `take`."""
+    def take(self) -> _T_co | None:
+        """Return the next output, or raise the error that follows the last one."""
+    def wait(self, timeout_s: float) -> bool:
+        """Block until the read is ready or `Link.wake` is called, and return `is_ready`."""
+    def set_waker(self, woken: WokenReads) -> None:
+        """Add the id to `woken` once, when the read is ready."""
+    def status(self) -> tuple[int, str, bool, int | None]:
+        """The fields of a stream's `StreamStatus`."""
+    def acknowledge(self, seq: int, is_new: bool) -> None:
+        """Name the request of an expected reply. `is_new` is False if an earlier command has published it."""
+    def no_reply_error(self, topic: str, waited_s: float) -> Exception: ...
+    def close(self) -> None: ...
+
+@final
+class WokenReads:
+    def __new__(cls) -> Self: ...
+    def take(self) -> list[int]:
+        """Remove and return the ids of the reads that have become ready."""
 
 @final
 class Batch:
@@ -82,6 +153,8 @@ class Session:
         """Set the API keys that later logons name."""
     def log_on(self) -> Request: ...
     def logged_on(self) -> Request: ...
+    def expect_reply(self) -> Read[MessageFields]:
+        """Begin to wait for the reply to a message that is sent afterwards."""
     def send(self, rows: NDArray[Any]) -> int | None:
         """Send COMMAND rows and return how many; None while the session is not logged on."""
     def send_encoded(self, commands: list[bytes]) -> tuple[int, int]: ...
@@ -145,6 +218,13 @@ class Link:
     def set_early_outcomes(self, is_on: bool) -> None: ...
     def failed(self) -> list[int]:
         """The slots of the sessions whose next call raises."""
+    def watch_reads(self) -> int | None:
+        """Arm the descriptor for any news of the reads since `clear`, and return it; None if there is no read."""
+    def watch_stream(self, stream: Read[StreamOutput]) -> None:
+        """Arm the descriptor for the next poll of a stream."""
+    def wake(self, read: Read[Any]) -> None:
+        """End a read's wait, and make the descriptor readable."""
+    def prefer_recorder(self, channel: str) -> None: ...
     def fileno(self) -> int: ...
     def clear(self) -> None:
         """Reset the readiness of `fileno()`."""

@@ -4,12 +4,14 @@ import os
 import time
 import weakref
 from collections.abc import Callable, Sequence
+from contextlib import ExitStack
 from dataclasses import replace
+from functools import partial
 from typing import NamedTuple
 
 from seriatim._common.virtual import require_real_time
 from seriatim._core import client as core
-from seriatim._transport.link_settings import learns_recorders, link_settings
+from seriatim._transport.link_settings import LinkSettings, link_settings, reader_settings
 from seriatim.config import IPC, ClientConfig
 
 ADDRESSES_POLL_S = 0.005
@@ -62,52 +64,29 @@ def with_learned_members(config: ClientConfig) -> ClientConfig:
 
 def await_addresses(config: ClientConfig) -> Addresses:
     """Block until a node has responded with its list, or that it has none, for at most `config.timeout_s`."""
-    discovery, deadline = Discovery(config), time.monotonic() + config.timeout_s
-    try:
-        while (addresses := discovery.addresses).is_pending and time.monotonic() < deadline:
-            discovery.start()
+    deadline, addresses = time.monotonic() + config.timeout_s, addresses_of(config)
+    with ExitStack() as stack:
+        read = partial(addresses_of, config)
+        if addresses.is_pending and _find_shared(config := config.current()) is None:
+            link = open_reader_link(reader_settings(config)._replace(connects_on_demand=False))
+            stack.callback(link.close)
+            read = partial(read_addresses, link)
+        while (addresses := read()).is_pending and time.monotonic() < deadline:
             time.sleep(ADDRESSES_POLL_S)
-        return addresses
-    finally:
-        discovery.stop()
+    return addresses
+
+
+def open_reader_link(settings: LinkSettings) -> core.Link:
+    """Open a link without sessions."""
+    require_real_time("query a real venue", "use AsyncClient, AsyncReceiver, follow_async or subscribe_async")
+    link = core.Link(settings)
+    link.open()
+    return link
 
 
 def read_addresses(link: core.Link) -> Addresses:
     """The addresses that `link` knows."""
     return Addresses(*link.addresses())
-
-
-class Discovery:
-    """Learns addresses on demand, over a link without a session. It never blocks."""
-
-    def __init__(self, config: ClientConfig) -> None:
-        self._config = config
-        self.learns_recorders = _can_learn(config) and learns_recorders(config)
-        self._link: core.Link | None = None
-
-    @property
-    def addresses(self) -> Addresses:
-        """All that is known so far."""
-        link = self._link
-        return addresses_of(self._config) if link is None or link.is_forked else read_addresses(link)
-
-    def start(self) -> None:
-        """Ask the members until `stop`, unless a link of this process does so anyway."""
-        require_real_time("query a real venue", "use AsyncClient, AsyncReceiver, follow_async or subscribe_async")
-        config = self._config.current()
-        if self._link is None or self._link.is_forked:
-            if not _can_learn(config) or _find_shared(config):
-                return
-            self._link = core.Link(link_settings(config, is_shared=True)._replace(has_fallback=False))
-        elif config is not self._config:
-            self._link.reconfigure(link_settings(config, is_shared=True))
-        self._config = config
-        self._link.open()
-
-    def stop(self) -> None:
-        """Disconnect, and keep the addresses."""
-        if self._link is not None and not self._link.is_forked:
-            self._link.close()
 
 
 def _can_learn(config: ClientConfig) -> bool:

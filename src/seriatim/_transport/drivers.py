@@ -14,14 +14,13 @@ from seriatim.aeron import (
     Counter,
     DriverActiveError,
     DriverDeniedError,
-    ImageRejectedError,
     MediaDriver,
     is_driver_active,
 )
 from seriatim.aeron.driver_settings import AERON_NAMES
 from seriatim.aeron.liveness import is_dir_in_use
 from seriatim.config import CNC_FILE, IPC, driver_folder
-from seriatim.errors import ConfigError, Disconnected
+from seriatim.errors import ConfigError
 
 CORES_FOR_A_SPINNING_DRIVER = 4
 STAT_BLOCK_BYTES = 512
@@ -116,13 +115,6 @@ def needs_hot_driver(channels: Iterable[str]) -> bool:
     """True if a spinning driver would help: some channel is not IPC, and a core remains for the node."""
     network = any(not channel.startswith(IPC) for channel in channels)
     return network and (os.cpu_count() or 1) >= CORES_FOR_A_SPINNING_DRIVER
-
-
-def check_accepted(aeron: Aeron) -> None:
-    """Raise Disconnected with the peer's reason if the peer has rejected one of this client's publications."""
-    for error in aeron.take_errors():
-        if isinstance(error, ImageRejectedError):
-            raise Disconnected(str(error)) from error
 
 
 def add_asleep_counter(aeron: Aeron) -> Counter:

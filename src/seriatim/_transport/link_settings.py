@@ -2,8 +2,7 @@
 
 from typing import NamedTuple
 
-from seriatim._transport.recorder_connection import recorder_channel
-from seriatim.config import ClientConfig
+from seriatim.config import IPC, ClientConfig
 
 
 class LinkSettings(NamedTuple):
@@ -23,6 +22,7 @@ class LinkSettings(NamedTuple):
     key: bytes
     timeout_s: float
     reconnect_s: float
+    connects_on_demand: bool = False
 
 
 def link_settings(config: ClientConfig, *, is_shared: bool) -> LinkSettings:
@@ -43,6 +43,20 @@ def link_settings(config: ClientConfig, *, is_shared: bool) -> LinkSettings:
         timeout_s=config.timeout_s,
         reconnect_s=config.reconnect_s,
     )
+
+
+def reader_settings(config: ClientConfig) -> LinkSettings:
+    """The settings of a link without sessions, which connects to the members only while a read needs them."""
+    return link_settings(config, is_shared=True)._replace(has_fallback=False, connects_on_demand=True)
+
+
+def recorder_channel(config: ClientConfig) -> str:
+    """The recorder channel of a client without `recorders`: the configured one, or else a local single node's ingress.
+    Empty if there is none.
+    """
+    if config.recorder is not None:
+        return config.recorder
+    return config.ingress if config.ingress.startswith(IPC) and not config.members else ""
 
 
 def learns_recorders(config: ClientConfig) -> bool:

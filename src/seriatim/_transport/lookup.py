@@ -63,8 +63,3 @@ class Lookup:
     def has_changed(self) -> bool:
         """Call while the server does not respond: repeats the lookup at intervals. True if the route is outdated."""
         return self._resolver.has_changed(self._route)
-
-
-def first_usable(lookups: list[Lookup]) -> Lookup:
-    """Return the first lookup that is not slow, or else the first."""
-    return next((lookup for lookup in lookups if not lookup.is_slow), lookups[0])

@@ -39,10 +39,15 @@ HEADER_BYTES = 8
 PROOF_BYTES = 32
 
 
+def proof_offset(request: Request) -> int:
+    """The position of the proof in the encoded request."""
+    return HEADER_BYTES + vars(type(request))["proof"].offset
+
+
 def proof_of(key: bytes, nonce: bytes, request: Request) -> bytes:
     """HMAC-SHA-256 over the nonce and the encoded request, with its proof field zeroed."""
     encoded = bytearray(request.encode())
-    start = HEADER_BYTES + vars(type(request))["proof"].offset
+    start = proof_offset(request)
     encoded[start : start + PROOF_BYTES] = bytes(PROOF_BYTES)
     return hmac.digest(key, nonce + encoded, hashlib.sha256)
 

@@ -3,6 +3,7 @@
 import asyncio
 import math
 from collections.abc import AsyncIterable, AsyncIterator, Callable, Iterable
+from contextlib import closing, suppress
 from functools import cached_property
 from typing import Self
 
@@ -13,7 +14,14 @@ from seriatim.client._async_publishing import publish_all_async
 from seriatim.client._commands import AnyCommand, check_rows
 from seriatim.client._messages import Payload, SequencedMessage
 from seriatim.client._outcome import Outcome
-from seriatim.client._publishing import acknowledged_seq, check_payloads, encode_message, open_batch
+from seriatim.client._publishing import (
+    acknowledge_request,
+    acknowledged_seq,
+    check_payloads,
+    encode_message,
+    open_batch,
+    take_reply,
+)
 from seriatim.client._session import (
     EVENTS_MAX,
     NO_EVENTS,
@@ -104,7 +112,6 @@ class AsyncClient(BaseClient):
         except BaseException:
             self._disconnect(disconnects)
             raise
-        self._link.recorder_config()
 
     async def close(self) -> None:
         """See `Client.close`. Calls that still wait raise Disconnected."""
@@ -184,15 +191,16 @@ class AsyncClient(BaseClient):
     ) -> SequencedMessage:
         """See `Client.request`."""
         check_time("timeout_s", timeout_s := self._timeout(timeout_s))
-        seq = await self.publish(topic, payload, key=key)
-        try:
-            async with asyncio.timeout(timeout_s):
-                if self._virtual is not None:
-                    return await self._virtual.reply(self, seq)
-                with self._replies.expecting(seq, self.session, self.epoch) as reply:
-                    return await asyncio.wrap_future(reply)
-        except TimeoutError:
-            raise self._replies.timeout_error(topic, seq, timeout_s) from None
+        message = encode_message(topic, payload)
+        self._waiters.bind_loop()
+        with closing(self._session.expect_reply()) as reply:
+            acknowledge_request(reply, response := await self.call(message, key=key))
+            with suppress(TimeoutError):
+                async with asyncio.timeout(timeout_s):
+                    if self._virtual is not None:
+                        return await self._virtual.reply(self, acknowledged_seq(response))
+                    await self._waiters.wait_for_read(reply)
+            return take_reply(reply, topic, timeout_s)
 
     async def wait(self, timeout_s: float) -> bool:
         """See `Client.wait`."""
@@ -226,7 +234,7 @@ class AsyncClient(BaseClient):
         last_known = LastEvent(*self._session.last_known_event)
         if self._virtual is not None:
             return await self._virtual.orders(self.session, last_known.number)
-        return await asyncio.to_thread(live_orders, self._link.recorder_config(), self.session, last_known)
+        return await asyncio.to_thread(live_orders, self._link.config, self.session, last_known, self._link)
 
     async def balances(self) -> tuple[Balance, ...]:
         """See `Client.balances`. The query runs in a thread."""

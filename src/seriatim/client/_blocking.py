@@ -1,8 +1,7 @@
 """The blocking client."""
 
-import threading
 from collections.abc import Callable, Iterable, Iterator
-from concurrent import futures
+from contextlib import closing
 from typing import Self
 
 import numpy as np
@@ -10,7 +9,15 @@ import numpy as np
 from seriatim.client._commands import AnyCommand, check_rows
 from seriatim.client._messages import Payload, SequencedMessage
 from seriatim.client._outcome import Outcome
-from seriatim.client._publishing import acknowledged_seq, check_payloads, encode_message, open_batch, publish_all
+from seriatim.client._publishing import (
+    acknowledge_request,
+    acknowledged_seq,
+    check_payloads,
+    encode_message,
+    open_batch,
+    publish_all,
+    take_reply,
+)
 from seriatim.client._session import (
     EVENTS_MAX,
     NO_EVENTS,
@@ -76,7 +83,6 @@ class Client(BaseClient):
         except BaseException:
             self._link.close()
             raise
-        self._link.recorder_config()
 
     def close(self) -> None:
         """Wait until the node has all commands, and disconnect. The session and its orders remain, and `poll` still
@@ -177,18 +183,17 @@ class Client(BaseClient):
     def request(
         self, topic: str, payload: Payload, *, timeout_s: float | None = None, key: str | bytes | None = None
     ) -> SequencedMessage:
-        """Publish a message like `publish`, and return the first reply to it, which comes through a recorder.
+        """Publish a message like `publish`, and return the first reply to it.
 
         Raises NoAnswer if there is none `timeout_s` after the ack; by default `config.timeout_s`. Repeated with the
         same `key` in the same session, it publishes nothing and returns the reply to the first request.
         """
         check_time("timeout_s", timeout_s := self._timeout(timeout_s))
-        seq = self.publish(topic, payload, key=key)
-        with self._replies.expecting(seq, self.session, self.epoch) as reply:
-            # The timeout of `result` would look like a TimeoutError from a signal handler.
-            if not futures.wait([reply], min(timeout_s, threading.TIMEOUT_MAX)).done:
-                raise self._replies.timeout_error(topic, seq, timeout_s)
-            return reply.result()
+        message = encode_message(topic, payload)
+        with closing(self._session.expect_reply()) as reply:
+            acknowledge_request(reply, self.call(message, key=key))
+            reply.wait(timeout_s)
+            return take_reply(reply, topic, timeout_s)
 
     def wait(self, timeout_s: float) -> bool:
         """Wait up to `timeout_s` for events, and return True if `poll` has some. The wait also ends when a throttled
@@ -227,7 +232,7 @@ class Client(BaseClient):
         last_known = LastEvent(*self._session.last_known_event)
         if self._virtual is not None:
             return self._virtual.blocking_orders(self.session, last_known.number)
-        return live_orders(self._link.recorder_config(), self.session, last_known)
+        return live_orders(self._link.config, self.session, last_known, self._link)
 
     def balances(self) -> tuple[Balance, ...]:
         """Return the wallets of the session's owner from a recorder, after all that the venue has acknowledged.

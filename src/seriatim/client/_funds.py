@@ -6,8 +6,8 @@ from collections.abc import Callable
 from dataclasses import replace
 
 from seriatim._common.virtual import require_real_time
-from seriatim._transport.recorder_connection import RecorderConnectionPool
-from seriatim._transport.recorder_query import query_chunks
+from seriatim._transport.recorder_connection import LinkSource
+from seriatim._transport.recorder_query import UNSIGNED, Form, RecorderQuery
 from seriatim.config import ClientConfig
 from seriatim.engine.funds import Funds, read_funds
 from seriatim.schemas import Boolean, FundsRequest
@@ -20,7 +20,7 @@ NAMES_LENGTH = struct.Struct("<I")
 
 def query_funds(
     config: ClientConfig,
-    pool: RecorderConnectionPool | None = None,
+    pool: LinkSource | None = None,
     check: Callable[[], None] = lambda: None,
     *,
     session: int = 0,
@@ -30,32 +30,23 @@ def query_funds(
     asks_node: bool = True,
 ) -> Funds:
     """Return the funds of a session's owner, or else of a user or its tenant. With `all_owners`, return everyone's if
-    the user may see them. The other options, and the errors, are those of `query_chunks`.
+    the user may see them. The other options, and the errors, are those of a `RecorderQuery`.
     """
     require_real_time("query a real recorder", "create its clients after it has started")
-
-    def request(correlation_id: int, proof: bytes) -> FundsRequest:
-        return FundsRequest(
-            correlation_id=correlation_id,
-            session=session,
-            proof=proof,
-            user=config.user,
-            on_behalf_of=on_behalf_of,
-            tenant=tenant,
-            all_owners=Boolean(all_owners),
-        )
-
-    _, payload = query_chunks(
-        config,
-        "the funds",
-        request,
-        lambda header: header.bytes_left,
-        pool=pool,
-        check=check,
-        asks_node=asks_node,
-        schema_version_min=SCHEMA_VERSION_MIN,
+    form = funds_form(config.user, session=session, on_behalf_of=on_behalf_of, tenant=tenant, all_owners=all_owners)
+    return read_response(
+        bytes(RecorderQuery(config, "the funds", [form], pool, asks_node=asks_node).result(check).payload)
     )
-    return read_response(bytes(payload))
+
+
+def funds_form(
+    user: str, *, session: int = 0, on_behalf_of: str = "", tenant: str = "", all_owners: bool = False
+) -> Form:
+    """Return the request of `query_funds`."""
+    request = FundsRequest(
+        session=session, user=user, on_behalf_of=on_behalf_of, tenant=tenant, all_owners=Boolean(all_owners), **UNSIGNED
+    )
+    return Form(request, SCHEMA_VERSION_MIN)
 
 
 def read_response(payload: bytes) -> Funds:

@@ -6,7 +6,7 @@ import numpy as np
 
 from seriatim._common.virtual import VIRTUAL
 from seriatim._transport.recorder_connection import RecorderConnectionPool
-from seriatim._transport.recorder_query import query_rows
+from seriatim._transport.recorder_query import UNSIGNED, Form, RecorderQuery, Response
 from seriatim.config import ClientConfig
 from seriatim.engine.terms import LINKED_LISTING, LISTING, LISTING_WITH_MINIMUMS, as_listings, with_layout
 from seriatim.schemas import Boolean, InstrumentsOptions, InstrumentsRequest
@@ -16,12 +16,6 @@ LINKS_TRAILER = b"lineages"
 LAYOUTS = LISTING_WITH_MINIMUMS, LINKED_LISTING, LISTING
 """The rows that recorders send, newest first. Those of 0.3.0 are sorted by id, so their successors are unknown."""
 OPTIONS_SCHEMA_VERSION = 8
-
-
-def instruments_trailer(schema_version: int) -> bytes:
-    """Return the trailer that requests all the fields that a recorder has."""
-    has_options = schema_version >= OPTIONS_SCHEMA_VERSION
-    return InstrumentsOptions(minimums=Boolean.TRUE).encode() if has_options else LINKS_TRAILER
 
 
 def instruments(config: ClientConfig) -> np.ndarray:
@@ -37,21 +31,21 @@ def query_instruments(
     *,
     is_current: bool = True,
 ) -> np.ndarray:
-    """Like `instruments`, as a LISTING_WITH_MINIMUMS array and with the options of `query_rows`."""
+    """Like `instruments`, as a LISTING_WITH_MINIMUMS array and with the options of a `RecorderQuery`."""
     if VIRTUAL.venue is not None:
         return VIRTUAL.venue.instruments()
+    return instrument_rows(instruments_query(config, pool, is_current=is_current).result(check))
 
-    def request(correlation_id: int, proof: bytes) -> InstrumentsRequest:
-        return InstrumentsRequest(correlation_id=correlation_id, proof=proof, user=config.user)
 
-    _, rows = query_rows(
-        config,
-        "the instruments",
-        request,
-        *LAYOUTS,
-        pool=pool,
-        trailer=instruments_trailer,
-        check=check,
-        is_current=is_current,
-    )
-    return with_layout(rows, LISTING_WITH_MINIMUMS)
+def instruments_query(
+    config: ClientConfig, pool: RecorderConnectionPool | None, *, is_current: bool = True
+) -> RecorderQuery:
+    """Return the query for all the fields that a recorder has."""
+    request, options = InstrumentsRequest(user=config.user, **UNSIGNED), InstrumentsOptions(minimums=Boolean.TRUE)
+    forms = Form(request, OPTIONS_SCHEMA_VERSION, options.encode()), Form(request, trailer=LINKS_TRAILER)
+    return RecorderQuery(config, "the instruments", forms, pool, is_current=is_current)
+
+
+def instrument_rows(response: Response) -> np.ndarray:
+    """Decode its response as a LISTING_WITH_MINIMUMS array."""
+    return with_layout(response.rows("the instruments", *LAYOUTS), LISTING_WITH_MINIMUMS)

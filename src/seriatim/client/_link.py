@@ -90,7 +90,6 @@ class Link:
         except BaseException:
             self._link.close()
             raise
-        self._link.recorder_config()
 
     def close(self) -> None:
         """Close all sessions like `Client.close`, within one `timeout_s`, and disconnect. Raises the first error."""
@@ -176,7 +175,6 @@ class Link:
         again; their next poll raises the cause. Raises Disconnected after `timeout_s`, by default `reconnect_s`.
         """
         self._link.core.reconnected(self.config.reconnect_s if timeout_s is None else timeout_s).finish()
-        self._link.recorder_config()
         return [self._sessions[slot] for slot in self._link.core.failed() if slot in self._sessions]
 
     def come_back(self, patience_s: float | None = None) -> "list[LinkSession]":

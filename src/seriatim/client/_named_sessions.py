@@ -2,13 +2,13 @@
 
 from collections.abc import Callable, Iterable
 from os.path import commonprefix
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import numpy as np
 
 from seriatim._core.crc import crc32c
 from seriatim._transport.recorder_connection import RecorderConnectionPool
-from seriatim._transport.recorder_query import query_rows
+from seriatim._transport.recorder_query import UNSIGNED, Form, RecorderQuery
 from seriatim._transport.session_claim import NO_TAG
 from seriatim.config import ClientConfig
 from seriatim.schemas import Boolean, FixSessionsRequest, GatewaySessionsRequest, NamedSessionsRequest
@@ -118,34 +118,23 @@ def prefix_pages(prefixes: Iterable[str], pages_max: int) -> list[bytes]:
     return pages if len(pages) <= pages_max else [commonprefix(encoded) or b""]  # noqa: RUF071 - they are no paths
 
 
-class SessionsRequest:
-    """The request for one of the `prefix_pages`. With a `checksum` it waits for a change, and need not be current."""
-
-    def __init__(self, user: str, page: bytes, checksum: int | None) -> None:
-        self._user, self._page, self._checksum = user, page, checksum
-        self.selects_all = False
-        """True if it has gone to an older recorder, which cannot select."""
-
-    def __call__(self, correlation_id: int, proof: bytes) -> GatewaySessionsRequest:
-        """See `MakeRequest`."""
-        self.selects_all = False
-        return GatewaySessionsRequest(
-            correlation_id=correlation_id,
-            proof=proof,
-            user=self._user,
-            crc=self._checksum or 0,
-            awaits_change=Boolean(self._checksum is not None),
-            prefixes=self._page,
-        )
-
-    def options(self) -> dict[str, Any]:
-        """The keywords of its `RecorderQuery`."""
-        older = self._for_older, GATEWAYS_TRAILER if self._checksum is None else watch_trailer(self._checksum)
-        return {"is_current": self._checksum is None, "schema_version_min": SCHEMA_VERSION_MIN, "older": older}
-
-    def _for_older(self, request: GatewaySessionsRequest) -> FixSessionsRequest:
-        self.selects_all = True
-        return FixSessionsRequest(correlation_id=request.correlation_id, proof=bytes(request.proof), user=self._user)
+def sessions_query(
+    config: ClientConfig,
+    pool: RecorderConnectionPool | None,
+    page: bytes,
+    checksum: int | None,
+    outage_s: float | None = None,
+) -> RecorderQuery:
+    """Return the query for one of the `prefix_pages`. With a `checksum` it waits for a change, and need not be current.
+    Its second form is for an older recorder, which cannot select.
+    """
+    awaits_change, user = checksum is not None, config.user
+    request = GatewaySessionsRequest(
+        user=user, crc=checksum or 0, awaits_change=Boolean(awaits_change), prefixes=page, **UNSIGNED
+    )
+    trailer = GATEWAYS_TRAILER if checksum is None else watch_trailer(checksum)
+    forms = Form(request, SCHEMA_VERSION_MIN), Form(FixSessionsRequest(user=user, **UNSIGNED), trailer=trailer)
+    return RecorderQuery(config, "the sessions", forms, pool, is_current=not awaits_change, outage_s=outage_s)
 
 
 def gateway_rows(
@@ -160,9 +149,9 @@ def gateway_rows(
     """
     parts = [np.empty(0, GATEWAY_SESSION)]
     for page in prefix_pages(prefixes, PAGES_MAX):
-        request, layouts = SessionsRequest(config.user, page, checksum), (GATEWAY_SESSION, FIX_SESSION)
-        _, rows = query_rows(config, "the sessions", request, *layouts, pool=pool, check=check, **request.options())
-        if request.selects_all:
+        response = sessions_query(config, pool, page, checksum).result(check)
+        rows = response.rows("the sessions", GATEWAY_SESSION, FIX_SESSION)
+        if response.form:
             return rows if rows.dtype == GATEWAY_SESSION else rows[:0]
         parts.append(rows)
     return np.concatenate(parts)
@@ -180,9 +169,6 @@ def gateway_sessions(
 def named_sessions(config: ClientConfig, pool: RecorderConnectionPool | None = None) -> list[NamedSession]:
     """The named sessions of `config.user` by ascending id, as of the journal's end. Raises NoRecorder, NoAnswer or
     FollowRefused."""
-
-    def request(correlation_id: int, proof: bytes) -> NamedSessionsRequest:
-        return NamedSessionsRequest(correlation_id=correlation_id, proof=proof, user=config.user)
-
-    rows = query_rows(config, "the named sessions", request, NAMED_SESSION, pool=pool)[1].tolist()
+    what, form = "the named sessions", Form(NamedSessionsRequest(user=config.user, **UNSIGNED))
+    rows = RecorderQuery(config, what, [form], pool).result().rows(what, NAMED_SESSION).tolist()
     return [NamedSession(session, name.decode(), tag, bool(has_orders)) for session, has_orders, name, tag in rows]

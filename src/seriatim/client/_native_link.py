@@ -13,7 +13,6 @@ from seriatim._transport.discovery import SharedAddresses, read_addresses
 from seriatim._transport.drivers import is_driver_running
 from seriatim._transport.grpc_relay import Relay, load_grpc, open_channel
 from seriatim._transport.link_settings import link_settings
-from seriatim._transport.recorder_choice import prefer_recorder_of
 from seriatim.aeron import AeronError
 from seriatim.aeron.liveness import check_access
 from seriatim.config import ClientConfig, Fallback, check_settings
@@ -86,15 +85,10 @@ class NativeLink:
         if thread is not None:
             thread.join(None if waits else 0)
 
-    def recorder_config(self) -> ClientConfig:
-        """Return the settings for recorder queries over the current transport, and prefer the leader's recorder."""
-        addresses, relay, config = read_addresses(self.core), self.core.relay, self.config
-        if addresses.leader is not None:
-            prefer_recorder_of(config, addresses, addresses.leader)
-        elif relay is not None:
-            recorder = relay if config.recorder or config.recorders else config.recorder
-            return replace(config, ingress=relay, egress=None, recorder=recorder, members=(), recorders=())
-        return config
+    def link_for(self, config: ClientConfig) -> core.Link | None:
+        """Return this link for a query, unless it is closed."""
+        del config
+        return self.core if self._shared is not None and not self.core.is_forked else None
 
 
 def _start(name: str, target: Callable[..., None], *arguments: object) -> threading.Thread:

@@ -1,6 +1,6 @@
 """Queries a recorder for customers, for the credentials in the log, and for one owner's funds.
 
-All three raise like `query_chunks`.
+All three raise like a `RecorderQuery`, and take its options.
 """
 
 import struct
@@ -8,7 +8,7 @@ from collections.abc import Callable
 from typing import Any, NamedTuple
 
 from seriatim._common.virtual import require_real_time
-from seriatim._transport.recorder_query import query_chunks
+from seriatim._transport.recorder_query import UNSIGNED, Form, RecorderQuery
 from seriatim.config import ClientConfig
 from seriatim.engine import Customer, Funds
 from seriatim.engine.funds import read_funds
@@ -81,18 +81,9 @@ def _query(
 ) -> tuple[tuple[Any, ...], memoryview]:
     require_real_time("query a real recorder", "read the simulated venue's funds with `funds()`")
     owner = owner_name("owner", name).decode()
-
-    def request(correlation_id: int, proof: bytes) -> OwnersRequest:
-        return OwnersRequest(
-            correlation_id=correlation_id,
-            proof=proof,
-            user=config.user,
-            subject=subject,
-            owner=owner,
-            generation=after[0],
-            revision=after[1],
-        )
-
-    what, options = f"the {subject.name.lower()}", options | {"schema_version_min": SCHEMA_VERSION_MIN}
-    _, payload = query_chunks(config, what, request, lambda header: header.bytes_left, check=check, **options)
+    request = OwnersRequest(
+        user=config.user, subject=subject, owner=owner, generation=after[0], revision=after[1], **UNSIGNED
+    )
+    query = RecorderQuery(config, f"the {subject.name.lower()}", [Form(request, SCHEMA_VERSION_MIN)], **options)
+    payload = query.result(check).payload
     return head.unpack_from(payload), memoryview(payload)[head.size :]

@@ -4,14 +4,18 @@ import time
 from collections.abc import Generator, Iterable
 from contextlib import contextmanager, suppress
 from types import UnionType
+from typing import TYPE_CHECKING
 
 from seriatim._core import bus
 from seriatim._core import client as core
-from seriatim.client._messages import Payload, payload_bytes
+from seriatim.client._messages import Payload, SequencedMessage, payload_bytes
 from seriatim.client._origin import command_key, life_ns
 from seriatim.engine import EventArray, EventKind
 from seriatim.errors import Disconnected, NoAnswer, PublishIncomplete, SeriatimError
 from seriatim.schemas import OutcomeKind
+
+if TYPE_CHECKING:
+    from seriatim._core.client import MessageFields
 
 INTERRUPT_GRACE_S = 1.0
 """Time for which an interrupted batch still reads acks, so that its counts are exact unless the node is away."""
@@ -30,6 +34,18 @@ def acknowledged_seq(response: EventArray) -> int:
     if kind == EventKind.REJECTED or row["outcome"] == OutcomeKind.REJECTED:
         raise core.message_rejected(int(row["reason"]))
     raise NoAnswer("a query of its outcome has cancelled the message; publish it again")
+
+
+def acknowledge_request(reply: "core.Read[MessageFields]", response: EventArray) -> None:
+    """Name the request whose `reply` is expected, given the events of its `call`. Raises CommandRejected."""
+    reply.acknowledge(acknowledged_seq(response), int(response[0]["kind"]) == EventKind.ADMINISTERED)
+
+
+def take_reply(reply: "core.Read[MessageFields]", topic: str, waited_s: float) -> SequencedMessage:
+    """Return the reply after the wait for it. Raises NoAnswer if there is none."""
+    if (fields := reply.poll()) is None:
+        raise reply.no_reply_error(topic, waited_s)
+    return SequencedMessage._make(fields)
 
 
 def check_payloads(payloads: object, iterable_type: type | UnionType) -> None:

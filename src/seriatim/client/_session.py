@@ -20,7 +20,6 @@ from seriatim.client._commands import command_number, poll_limit
 from seriatim.client._funds import query_funds
 from seriatim.client._native_link import NativeLink
 from seriatim.client._outcome import Outcome, read_outcome
-from seriatim.client._replies import Replies
 from seriatim.config import IPC, ClientConfig
 from seriatim.engine import EVENT, Customer, EventArray, Funds
 from seriatim.errors import ConfigError, Disconnected, OutcomeForgotten, OutcomeUnknown, UsedAfterFork
@@ -96,7 +95,6 @@ class BaseClient:
     ) -> None:
         self._link = self._link_for(config)
         self.config = self._link.config
-        self._replies = Replies(self._link)
         instance_id = self._new_instance() if instance is None else instance
         self._claim = Claim(
             instance=whole_number(instance_id, "the client instance ID", 0, U64_MAX),
@@ -237,7 +235,8 @@ class BaseClient:
             raise Disconnected("this client has no session yet; call connect() first")
         return partial(
             query_funds,
-            self._link.recorder_config(),
+            self._link.config,
+            self._link,
             session=self.session,
             on_behalf_of=self._claim.on_behalf_of,
             tenant=self._claim.tenant,
@@ -252,7 +251,7 @@ class BaseClient:
     def _funds_of(self, owner: str) -> Funds:
         from seriatim.client._owners import query_owner  # noqa: PLC0415  most clients need no snapshot reader
 
-        found = query_owner(self._link.recorder_config(), owner, asks_node=self._asks_node())
+        found = query_owner(self._link.config, owner, pool=self._link, asks_node=self._asks_node())
         if not (found.is_known or found.funds.balances):
             raise ConfigError(f"the venue knows no owner {owner!r}, or several; check the name")
         return found.funds
@@ -262,7 +261,8 @@ class BaseClient:
 
         if name == "":
             return ()
-        return tuple(query_customers(self._link.recorder_config(), name or "", asks_node=self._asks_node()).customers)
+        found = query_customers(self._link.config, name or "", pool=self._link, asks_node=self._asks_node())
+        return tuple(found.customers)
 
     def _timeout(self, timeout_s: float | None) -> float:
         return self.config.timeout_s if timeout_s is None else timeout_s
@@ -305,8 +305,6 @@ def finish_closing(clients: Sequence[BaseClient], disconnect: Callable[[], None]
         raise
     finally:
         disconnect()
-        for client in clients:
-            client._replies.close()
     for client in clients:
         earlier, client._close_error = client._close_error, None
         if earlier is not None:

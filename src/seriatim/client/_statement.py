@@ -5,7 +5,7 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from seriatim._transport.recorder_connection import RecorderConnectionPool
-from seriatim._transport.recorder_query import query_chunks
+from seriatim._transport.recorder_query import UNSIGNED, Form, RecorderQuery
 from seriatim.config import ClientConfig
 from seriatim.schemas import StatementRequest
 
@@ -55,30 +55,18 @@ def query_statement(
     limit: int = ENTRIES_MAX,
 ) -> StatementPage:
     """Return the entries of a user or its tenant from `position` backwards; by default the newest. The other options,
-    and the errors, are those of `query_chunks`.
+    and the errors, are those of a `RecorderQuery`.
     """
-
-    def request(correlation_id: int, proof: bytes) -> StatementRequest:
-        return StatementRequest(
-            correlation_id=correlation_id,
-            from_seq=position[0],
-            from_index=position[1],
-            entries_max=limit,
-            proof=proof,
-            user=config.user,
-            on_behalf_of=on_behalf_of,
-            tenant=tenant,
-        )
-
-    _, payload = query_chunks(
-        config,
-        "the statement",
-        request,
-        lambda header: header.bytes_left,
-        pool=pool,
-        check=check,
-        schema_version_min=SCHEMA_VERSION_MIN,
+    request = StatementRequest(
+        from_seq=position[0],
+        from_index=position[1],
+        entries_max=limit,
+        user=config.user,
+        on_behalf_of=on_behalf_of,
+        tenant=tenant,
+        **UNSIGNED,
     )
+    payload = RecorderQuery(config, "the statement", [Form(request, SCHEMA_VERSION_MIN)], pool).result(check).payload
     generation, following, is_truncated, entries = json.loads(payload)
     next_position = (following[0], following[1]) if following else None
     return StatementPage(generation, next_position, is_truncated, list(map(StatementEntry._make, entries)))

@@ -3,7 +3,7 @@
 import asyncio
 import threading
 from collections import OrderedDict
-from typing import Literal, NamedTuple
+from typing import Any, Literal, NamedTuple
 
 from seriatim._core import client as core
 from seriatim.errors import ConcurrentUse
@@ -35,6 +35,8 @@ class Waiters:
         self._link = link
         self._lanes: dict[Lane, OrderedDict[core.Request, None]] = {}
         self._futures: dict[core.Request, asyncio.Future[None]] = {}
+        self._reads: dict[int, asyncio.Future[None]] = {}
+        self._woken_reads = core.WokenReads()
         self._loop: asyncio.AbstractEventLoop | None = None
         self._loop_lock = threading.Lock()
         self._fd: int | None = None
@@ -49,7 +51,8 @@ class Waiters:
         is_active = self._link.is_connected or self._fd is not None  # raises in a forked child
         with self._loop_lock:
             other = self._loop
-            if other is not None and not other.is_closed() and (self._lanes or (is_active and other.is_running())):
+            has_waits = self._lanes or self._reads
+            if other is not None and not other.is_closed() and (has_waits or (is_active and other.is_running())):
                 raise ConcurrentUse(
                     "this AsyncClient is in use by another event loop; pass the call to that loop with "
                     "asyncio.run_coroutine_threadsafe, or create a client for each loop"
@@ -58,7 +61,7 @@ class Waiters:
             for requests in self._lanes.values():  # of tasks that a closed loop never resumes
                 for request in requests:
                     request.cancel()
-            self._loop, self._lanes, self._futures, self._is_check_scheduled = loop, {}, {}, False
+            self._loop, self._lanes, self._futures, self._reads, self._is_check_scheduled = loop, {}, {}, {}, False
         return loop
 
     async def wait(self, request: core.Request, lane: Lane) -> None:
@@ -88,6 +91,20 @@ class Waiters:
             self._leave(request, lane)
             self._leave(request, RESPONSE)
             self._check_soon(loop)
+
+    async def wait_for_read(self, read: "core.Read[Any]") -> None:
+        """Return when a read has an output or an error. The link names those, so the others cost nothing meanwhile."""
+        loop = self.bind_loop()
+        if read.is_ready:
+            return
+        self._reads[read.id] = future = loop.create_future()
+        try:
+            read.set_waker(self._woken_reads)
+            self._watch(loop)
+            self._wake_reads()
+            await future
+        finally:
+            self._reads.pop(read.id, None)
 
     def completes_at_once(self, request: core.Request) -> bool:
         """A shortcut before `wait`, for a request that reserves no events. If it returns False, call `wait`."""
@@ -129,11 +146,14 @@ class Waiters:
             self._join(request, RESPONSE)
         return is_complete
 
-    async def _suspend(self, request: core.Request, loop: asyncio.AbstractEventLoop) -> None:
+    def _watch(self, loop: asyncio.AbstractEventLoop) -> None:
         if self._fd is None:
             self._fd = self._link.fileno()
             loop.add_reader(self._fd, self._check)
         self._arm()
+
+    async def _suspend(self, request: core.Request, loop: asyncio.AbstractEventLoop) -> None:
+        self._watch(loop)
         if self._step(request):
             return
         self._futures[request] = future = loop.create_future()
@@ -149,7 +169,7 @@ class Waiters:
         self._is_check_scheduled = False
         self._link.clear()
         self.wake_finished()
-        if self._futures:
+        if self._futures or self._reads:
             self._arm()
             self.wake_finished()
 
@@ -164,6 +184,12 @@ class Waiters:
             self._wake(request := next(iter(unsent)))
             if request in unsent:
                 break
+        self._wake_reads()
+
+    def _wake_reads(self) -> None:
+        for read in self._woken_reads.take():
+            if (future := self._reads.pop(read, None)) is not None and not future.done():
+                future.set_result(None)
 
     def _wake(self, request: core.Request) -> bool:
         """Wake a request's task if it is complete or has failed. Return False if the task still waits."""
@@ -184,6 +210,7 @@ class Waiters:
         self._lanes.pop(SEND, None)
         for request in list(self._futures):
             self._wake(request)
+        self._wake_reads()
 
     def unwatch(self) -> None:
         """Stop watching the descriptor, before it is closed."""

@@ -84,9 +84,15 @@ impl SharedLink {
     /// `slice_ns`, or after a longer park, which a signal interrupts.
     #[inline]
     pub fn wait(&self, wait: &mut Wait, slice_ns: i64) -> Result<bool, Error> {
-        if self.wait_if_imminent(wait)? {
-            return Ok(true);
+        match wait.goal {
+            Goal::Read(id) | Goal::Reply(id) => self.wait_for_read(wait, id, slice_ns),
+            _ => Ok(self.wait_if_imminent(wait)? || self.poll_until(wait, slice_ns)?),
         }
+    }
+
+    /// Reads the link, and parks until a sender wakes it.
+    #[inline]
+    pub(super) fn poll_until(&self, wait: &mut Wait, slice_ns: i64) -> Result<bool, Error> {
         let (mut link, start_ns, mut park) = (self.lock()?, self.now_ns(), Duration::ZERO);
         link.transport.forget_polls();
         loop {
@@ -176,6 +182,13 @@ impl Guard<'_> {
     /// Returns a descriptor that becomes readable after [`Guard::arm`], when a wait may be over.
     pub fn fd(&mut self) -> Result<RawFd, Error> {
         self.transport.fd()
+    }
+
+    /// Ends the parks of all waiting threads, and makes the descriptor readable.
+    pub fn wake(&mut self) {
+        let State { link, waiters, .. } = &mut *self.0;
+        waiters.is_armed = true;
+        waiters.wake(link);
     }
 
     /// Makes the descriptor unreadable. Call it before checking the waits.

@@ -2,7 +2,7 @@
 
 use super::Client;
 use crate::config::nanoseconds;
-use crate::event::Event;
+use crate::event::{Event, EventKind};
 use client::error::{Error, PublishError};
 use client::publish::{Batch, Progress, Response, TimedKey, binary_key, encode, text_key};
 use sequencer::log::origin::CommandKey;
@@ -60,12 +60,22 @@ impl Client {
     /// Publishes a message, waits for its ack, and returns its seq. A message that the session has already published
     /// under `key` is not published again, and returns its first seq.
     pub fn publish(&self, topic: &str, payload: &[u8], key: Option<Key>) -> Result<u64, PublishError> {
+        self.publish_once(topic, payload, key).map(|(seq, _)| seq)
+    }
+
+    /// Like [`Client::publish`], but also returns false if an earlier command may have published the message.
+    pub(super) fn publish_once(
+        &self,
+        topic: &str,
+        payload: &[u8],
+        key: Option<Key>,
+    ) -> Result<(u64, bool), PublishError> {
         // After a reconnect, both the ack and an outcome may arrive.
         let (mut body, mut events) = (Vec::new(), [Event::default(); 2]);
         encode(topic, payload, key.map(Key::checked).transpose()?, &mut body)?;
-        match self.call(&body[..], &mut events)?.iter().find_map(|event| Response::of(event)) {
-            Some(Response::Published(seq)) => Ok(seq),
-            Some(Response::Rejected(reason)) => Err(PublishError::Rejected(reason)),
+        match self.call(&body[..], &mut events)?.iter().find_map(|event| Some((Response::of(event)?, event.kind()))) {
+            Some((Response::Published(seq), kind)) => Ok((seq, kind == EventKind::Administered)),
+            Some((Response::Rejected(reason), _)) => Err(PublishError::Rejected(reason)),
             None => {
                 Err(Error::NoResponse("a query of its outcome has cancelled the message; publish it again".into())
                     .into())

@@ -1,5 +1,6 @@
 //! Python's `Link` class, which manages a connection and polls its sessions for readiness.
 
+use super::read::Read;
 use super::request::Request;
 use super::session::Session;
 use super::{Handle, disconnected_error, nanoseconds, raise};
@@ -9,7 +10,7 @@ use client::directory::Addresses;
 use client::error::Error;
 use client::link::Slot;
 use client::transport::Endpoint;
-use client::wait::Goal;
+use client::wait::{Goal, READ_CHECK_NS};
 use client_io::shared::{Guard, SharedLink};
 use client_io::transport::Channels;
 use pyo3::exceptions::PyValueError;
@@ -38,6 +39,7 @@ pub struct Settings {
     learns_recorders: bool,
     has_fallback: bool,
     is_shared: bool,
+    connects_on_demand: bool,
     user: String,
     key: Vec<u8>,
     timeout_s: f64,
@@ -81,6 +83,7 @@ impl Settings {
             uses_default_recorder,
             has_fallback: self.has_fallback,
             is_shared: self.is_shared,
+            connects_on_demand: self.connects_on_demand,
             user: padded(&self.user)?,
             key: self.key,
             timeout_ns: nanoseconds(self.timeout_s),
@@ -102,7 +105,7 @@ impl TryFrom<ClaimFields> for Claim {
     }
 }
 
-fn padded<const N: usize>(text: &str) -> PyResult<[u8; N]> {
+pub fn padded<const N: usize>(text: &str) -> PyResult<[u8; N]> {
     let mut bytes = [0; N];
     let too_long = || PyValueError::new_err(format!("{text:?} is longer than {N} bytes"));
     bytes.get_mut(..text.len()).ok_or_else(too_long)?.copy_from_slice(text.as_bytes());
@@ -123,7 +126,7 @@ impl Link {
         let (config, channels) = settings.split()?;
         let timeout_ns = config.timeout_ns;
         let link = SharedLink::new(config, channels);
-        Ok(Self(Arc::new(Handle { link, timeout_ns, waits: true.into() })))
+        Ok(Self(Arc::new(Handle { link, timeout_ns, waits: true.into(), seen_read_changes: 0.into() })))
     }
 
     fn open(&self, py: Python) -> PyResult<bool> {
@@ -196,8 +199,38 @@ impl Link {
     fn clear(&self) -> PyResult<()> {
         self.0.with(|link, _| {
             link.clear();
+            link.read_changes().inspect(|changes| self.0.seen_read_changes.store(*changes, Ordering::Relaxed));
             Ok(())
         })
+    }
+
+    fn watch_reads(&self) -> PyResult<Option<i32>> {
+        self.0.with(|link, now_ns| {
+            let Some(changes) = link.read_changes().filter(|_| link.is_open()) else { return Ok(None) };
+            let (fd, has_news) = (link.fd()?, changes != self.0.seen_read_changes.load(Ordering::Relaxed));
+            link.arm(if has_news { 0 } else { READ_CHECK_NS }, now_ns);
+            Ok(Some(fd))
+        })
+    }
+
+    fn watch_stream(&self, stream: &Read) -> PyResult<()> {
+        self.0.with(|link, now_ns| {
+            let timeout_ns = match link.stream_status(stream.id) {
+                _ if link.is_read_ready(stream.id) => 0,
+                Some(status) if status.is_served => i64::MAX,
+                _ => READ_CHECK_NS,
+            };
+            Ok(_ = link.arm(timeout_ns, now_ns))
+        })
+    }
+
+    fn wake(&self, read: &Read) {
+        read.is_woken.store(true, Ordering::Relaxed);
+        _ = self.0.link.lock().map(|mut link| link.wake());
+    }
+
+    fn prefer_recorder(&self, channel: &str) -> PyResult<()> {
+        self.0.with(|link, _| Ok(link.prefer_recorder(channel)))
     }
 
     fn arm(&self, requests: Vec<PyRef<Request>>) -> PyResult<bool> {

@@ -4,6 +4,8 @@ mod batch;
 pub mod link;
 mod load;
 pub(super) mod order;
+mod read;
+pub(super) mod read_values;
 mod request;
 mod session;
 
@@ -14,9 +16,10 @@ use ::client::error::{Commands, Error, PublishError};
 use ::client::link::Notice;
 use client_io::connection::AeronConnection as Connection;
 use client_io::shared::{Guard, SharedLink};
+use link::Link;
 use messages::refusal_reason::RefusalReason;
 use pyo3::prelude::*;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 #[pymodule(submodule)]
 pub mod client {
@@ -31,6 +34,10 @@ pub mod client {
     #[pymodule_export]
     use super::order::encode_order;
     #[pymodule_export]
+    use super::read::Read;
+    #[pymodule_export]
+    use super::read_values::WokenReads;
+    #[pymodule_export]
     use super::request::Request;
     #[pymodule_export]
     use super::session::Session;
@@ -42,6 +49,8 @@ struct Handle {
     timeout_ns: i64,
     /// False if a call must fail instead of waiting for the node or for send capacity.
     waits: AtomicBool,
+    /// The link's `read_changes` when its descriptor was last cleared.
+    seen_read_changes: AtomicU64,
 }
 
 impl Handle {

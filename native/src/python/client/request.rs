@@ -3,7 +3,7 @@
 //! Events stay in the session's queue until [`Request::finish`], which keeps a reference to them. If an exception such
 //! as `KeyboardInterrupt` is raised before the caller has the result, [`Request::cancel`] puts them back.
 //!
-//! The simulator compiles this file, `batch.rs` and `session.rs` too, with its own `Handle` and `Guard`.
+//! The simulator compiles this file, `batch.rs`, `read.rs` and `session.rs` too, with its own `Handle` and `Guard`.
 
 use super::order::Body;
 use super::session::OwnedSlot;
@@ -22,7 +22,7 @@ use std::sync::Arc;
 
 const ROW_BYTES: usize = size_of::<EventRow>();
 /// Interval at which a blocking call runs Python's signal handlers, unless it is parked.
-const SIGNAL_INTERVAL_NS: i64 = 10 * MS_NS;
+pub(super) const SIGNAL_INTERVAL_NS: i64 = 10 * MS_NS;
 
 thread_local! {
     /// The session and the reservation of the call within which this thread runs signal handlers.

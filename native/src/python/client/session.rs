@@ -2,10 +2,11 @@
 
 use super::batch::Batch;
 use super::order::{Body, OriginArguments};
+use super::read::Read;
 use super::request::{NextStep, Request};
 use super::{Connection, Handle, disconnected_error};
 use crate::python::buffer::Buffer;
-use client::error::Error;
+use client::error::{Error, NOT_SENT};
 use client::link::Slot;
 use client::publish::TimedKey;
 use client::wait::Goal;
@@ -96,6 +97,12 @@ impl Session {
             link.check_connection(now_ns);
             Ok(link.flush() && link.session(self.0.slot).is_logged_on())
         })
+    }
+
+    fn expect_reply(&self) -> PyResult<Read> {
+        let OwnedSlot { handle, slot } = &*self.0;
+        let not_sent = |error| Error::Disconnected(format!("{error}. {NOT_SENT}"));
+        Ok(Read::for_reply(handle, handle.with(|link, _| link.expect_reply(*slot).map_err(not_sent))?))
     }
 
     fn logged_on(&self) -> Request {

@@ -2,10 +2,10 @@
 
 use super::executor::Executor;
 use crate::engine::instruments::{InstrumentRow, LinkedRow, RowWithMinimums};
-use crate::engine::orders::LiveOrderRow;
 use crate::python::buffer::{Buffer, BufferMut, Plain, row_bytes};
 use crate::python::call::catch_panic;
 use engine::command::{Command, Decimal, Instrument, Side};
+use engine::rows::LiveOrderRow;
 use engine::rows::{CommandRow, EventRow};
 use engine::{Engine, QueuePosition, QueuedOrder, UserName, limits};
 use pyo3::exceptions::PyOverflowError;

@@ -1,7 +1,6 @@
 //! The base class of the venues in virtual time: their clock, their clients and their log.
 
 use super::Owned;
-use crate::engine::orders::LiveOrderRow;
 use crate::python::buffer::row_bytes;
 use crate::python::call::{catch_panic, lock};
 use crate::python::callback::call_in_module;
@@ -9,6 +8,7 @@ use crate::python::client::{self as real, nanoseconds};
 use crate::python::error::native_error;
 use crate::python::replica::{Owners, owners};
 use client::error::Error;
+use engine::rows::LiveOrderRow;
 use pyo3::prelude::*;
 use pyo3::types::{PyByteArray, PyBytes};
 use simulator::host::{self, Poller};

@@ -5,6 +5,8 @@
 
 #[path = "../client/batch.rs"]
 mod batch;
+#[path = "../client/read.rs"]
+mod read;
 #[path = "../client/request.rs"]
 mod request;
 #[path = "../client/session.rs"]
