@@ -13,8 +13,7 @@ from pathlib import Path
 import pytest
 
 from seriatim._common.limits import NODE_SILENCE_S
-from seriatim._transport.discovery import Discovery, addresses_of
-from seriatim._transport.recorder_choice import RecorderChoice
+from seriatim._transport.discovery import addresses_of
 from seriatim.aeron import Aeron
 from seriatim.client import Client, Link, administer
 from seriatim.client._instruments import instruments
@@ -137,7 +136,7 @@ def test_a_client_and_a_link_that_start_during_an_election_wait_for_the_leader(v
     with Link(venue.config) as link, Client(venue.config) as client:
         for session in (link.session(), client):
             assert session.call(order(1, quantity=10**6))["kind"].tolist() == [EventKind.ACCEPTED]
-    assert RecorderChoice(Discovery(venue.config)).channel == venue.config.recorders[venue.cluster.leader().id - 1]
+        assert addresses_of(venue.config).leaders_recorder == venue.config.recorders[venue.cluster.leader().id - 1]
 
 
 def test_an_idle_client_and_a_follower_reach_a_member_that_their_cluster_file_lacks(

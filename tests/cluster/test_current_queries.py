@@ -8,7 +8,6 @@ from typing import NamedTuple
 
 import pytest
 
-from seriatim._transport import recorder_query, state_query
 from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim.client import Client, administer, fetch_instruments
 from seriatim.client._funds import query_funds
@@ -67,19 +66,11 @@ def venue(running: Venue) -> Venue:
     return running
 
 
-@pytest.mark.parametrize(
-    ("subject", "is_older"),
-    [("instruments", False), ("sessions", False), ("orders", False), ("funds", False), ("instruments", True)],
-)
-def test_a_query_leaves_a_recorder_whose_members_disk_has_just_hung(
-    venue: Venue, monkeypatch: pytest.MonkeyPatch, subject: str, is_older: bool
-):
-    """With `is_older`, the client sends only what an earlier release understands."""
-    for module in (recorder_query, state_query) if is_older else ():
-        monkeypatch.setattr(module, "SCHEMA_VERSION_MIN", 1_000)
+@pytest.mark.parametrize("subject", ["instruments", "sessions", "orders", "funds"])
+def test_a_query_leaves_a_recorder_whose_members_disk_has_just_hung(venue: Venue, subject: str):
     number, (faulty, healthy) = next(IDS), followers(venue.cluster)
     stale, current = (venue.config.recorders[member.id - 1] for member in (faulty, healthy))
-    config = replace(venue.config, recorders=(stale, f"{current}|alias=q{number}"))  # a new list has no preferred one
+    config = replace(venue.config, recorders=(stale, f"{current}|alias=q{number}"))  # the leader's is not among them
     with Client(venue.config) as client:
         seq = administer(client, instrument(number))["seq"][0]
         wait_for(lambda: journal_end(faulty.journal) >= seq)

@@ -18,7 +18,7 @@ from seriatim.engine import EventKind
 from seriatim.errors import LogonRefused, NoRecorder
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.grpc.routes import VenueRoutes
-from seriatim.recorder.follow import follow, recorder_list
+from seriatim.recorder.follow import follow
 from seriatim.schemas import Side
 from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.venue.supervisor.helpers import free_port
@@ -89,8 +89,7 @@ def check_gateways(
     trade(fix_of_file, "OTHER")
 
 
-def test_clients_of_one_follower_outlive_all_members(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
-    monkeypatch.setattr(recorder_list, "REFRESH_INTERVAL_S", 1.0)
+def test_clients_of_one_follower_outlive_all_members(tmp_path: Path):
     with SupervisedVenue(tmp_path) as venue, ExitStack() as stack:
         site = Site(venue)
         cluster, first, outdated = site.cluster, followers(site.cluster)[0], tmp_path / "outdated.toml"

@@ -11,7 +11,6 @@ from typing import Any
 import pytest
 
 from seriatim import AsyncClient, backtest, open_journal
-from seriatim._transport import recorder_query
 from seriatim.dataset.journal import Journal
 from seriatim.engine import (
     Asset,
@@ -156,8 +155,7 @@ def test_a_backtest_repeats_the_trades_and_needs_no_funds(journal: Journal):
 
 
 @pytest.mark.system
-def test_a_playback_into_a_funded_venue_spends_the_players_funds(journal: Journal, monkeypatch: pytest.MonkeyPatch):
-    monkeypatch.setattr(recorder_query, "DISCOVERY_TIMEOUT_S", 0.05)
+def test_a_playback_into_a_funded_venue_spends_the_players_funds(journal: Journal):
     with SupervisedNode(options=("--segment-mib", "2")) as node:
         for command in Asset("BTC", 8), Asset("JPY", 0), MARKETS[0]:
             node.administer(command)

@@ -8,11 +8,9 @@ from contextlib import contextmanager
 from decimal import Decimal
 from pathlib import Path
 from typing import Any
-from unittest.mock import patch
 
 import pytest
 
-from seriatim._transport import recorder_query
 from seriatim.auth.keys import write_key
 from seriatim.client import Client
 from seriatim.dataset.playing.playback import Playback
@@ -21,12 +19,11 @@ from seriatim.engine import EventKind, Instrument, NewOrder, ReplaceOrder, Repor
 from seriatim.recorder.replica import RecordingReplica
 from seriatim.tools.journal.snapshot import write_snapshot
 from seriatim.venue.supervisor.node import SupervisedNode
-from seriatim.venue.supervisor.process import SupervisedProcess
 from tests.command_line import SERIATIM, error_of, output_of
 from tests.dataset.exchange_model import OPEN_NS, as_itch, itch_add, random_day
 from tests.dataset.imported import import_file, save
 from tests.dataset.written_venue import WrittenVenue, write_random_venue
-from tests.recorder.recorder_help import remove_segments
+from tests.recorder.recorder_help import WatchedRecorder, remove_segments
 from tests.waiting import TIMEOUT_S, wait_for
 
 HEADER = "time,symbol,id,action,side,price,quantity\n"
@@ -40,20 +37,10 @@ def node() -> Iterator[SupervisedNode]:
         yield node
 
 
-@pytest.fixture(autouse=True)
-def short_discovery(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Shorten the recorder discovery timeout: outside `recorder_of` there is no recorder to wait for."""
-    monkeypatch.setattr(recorder_query, "DISCOVERY_TIMEOUT_S", 0.05)
-
-
 @contextmanager
 def recorder_of(node: SupervisedNode, log: Path, *options: str) -> Iterator[None]:
-    """Run a recorder, with a discovery timeout long enough for a slow machine."""
-    arguments = ["recorder", str(node.journal), str(log), "--aeron-dir", node.aeron_dir, *options]
-    with (
-        SupervisedProcess(arguments),
-        patch.object(recorder_query, "DISCOVERY_TIMEOUT_S", 60),
-    ):
+    with WatchedRecorder(node.journal, log, node.aeron_dir, *options) as recorder:
+        recorder.await_serving()
         yield
 
 

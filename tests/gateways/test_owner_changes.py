@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from websockets.exceptions import ConnectionClosed
 
-from seriatim._transport.recorder_query import query_rows
+from seriatim._transport.recorder_query import UNSIGNED, Form, RecorderQuery
 from seriatim.client import Client, administer
 from seriatim.client._named_sessions import FIX_SESSION, GatewaySession, gateway_sessions, named_sessions
 from seriatim.engine import NewOrder, SetUserStatus, Side, UserAction
@@ -231,12 +231,10 @@ def test_a_start_warns_of_a_new_key_in_place_of_a_disabled_one(exchange: Exchang
 
 
 def test_a_request_without_the_trailer_gets_the_short_rows_of_the_fix_sessions(exchange: Exchange):
-    def query(correlation_id: int, proof: bytes) -> FixSessionsRequest:
-        return FixSessionsRequest(correlation_id=correlation_id, proof=proof, user="")
-
     config = exchange.client("firm").config
     with Client(config, name="FIX listed"), Client(config, name="http omitted"):
-        _, rows = query_rows(exchange.client().config, "the sessions", query, FIX_SESSION)
+        query = RecorderQuery(exchange.client().config, "the sessions", [Form(FixSessionsRequest(user="", **UNSIGNED))])
+        rows = query.result().rows("the sessions", FIX_SESSION)
     assert rows[["name", "owner"]].tolist()[-1] == (b"FIX listed", b"firm")
 
 

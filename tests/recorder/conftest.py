@@ -47,9 +47,3 @@ def venue_folder(long_lived: Path, tmp_path: Path) -> Path:
         with Claim(folder / "journal", "recorder", folder / "log") as claim:
             claim.advance(reader.claimed.index)
     return folder
-
-
-@pytest.fixture
-def long_discovery(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Lengthen the recorder discovery timeout, so that queries succeed on a busy machine."""
-    monkeypatch.setattr("seriatim._transport.recorder_query.DISCOVERY_TIMEOUT_S", 30.0)

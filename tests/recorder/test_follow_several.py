@@ -1,11 +1,8 @@
 """A follower fails over to another recorder if the current one responds but cannot supply the data."""
 
-import itertools
 import shutil
-import time
 from contextlib import ExitStack
 from pathlib import Path
-from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -14,7 +11,7 @@ from seriatim.config import RecorderConfig
 from seriatim.errors import PositionGone
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.recorder import Recorder
-from seriatim.recorder.follow import follow, remote
+from seriatim.recorder.follow import follow
 from seriatim.venue.supervisor.helpers import free_port
 from tests.recorder.recorder_help import recording, remove_segments, replayed_events, take_until
 from tests.waiting import TIMEOUT_S, wait_for
@@ -54,28 +51,15 @@ def test_a_follower_leaves_a_recorder_whose_log_has_stalled(
         assert np.array_equal(take_until(follower, journal_end(journal)), replayed_events(journal))
 
 
-def test_a_rarely_polled_follower_still_fails_over_to_the_next_recorder(
-    venue_folder: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
-):
-    """Connecting takes several polls. On this follower's clock they are two seconds apart."""
+def test_a_follower_fails_over_to_the_next_recorder_without_being_polled(venue_folder: Path, aeron_dir: str):
     journal = venue_folder / "journal"
     first, second = (config(journal, venue_folder / name, aeron_dir) for name in ("first", "log"))
-    settings = {"aeron_dir": aeron_dir, "key": KEY, "reconnect_s": 1e6}
     with recording(second), ExitStack() as stack:
         with recording(first):
-            follower = stack.enter_context(follow(channel=[*first.serve, *second.serve], **settings))
-        clock = SimpleNamespace(now_s=time.monotonic(), monotonic=lambda: clock.now_s)
-        monkeypatch.setattr(remote, "time", clock)
-        wait_for(lambda: follower.poll() is None and follower._source.is_reconnecting)
-        pauses_s = itertools.count(0.05, 0.01)  # a busy machine needs more real time for each step
-
-        def has_reconnected() -> bool:
-            clock.now_s += 2
-            time.sleep(next(pauses_s))
-            follower.poll()
-            return not follower._source.is_reconnecting
-
-        wait_for(has_reconnected)
+            follower = follow(journal_end(journal), channel=[*first.serve, *second.serve], aeron_dir=aeron_dir, key=KEY)
+            stack.enter_context(follower)
+        wait_for(lambda: follower._source.channel == second.serve[0] and not follower._source.is_reconnecting)
+        assert follower.wait(TIMEOUT_S).rows["seq"].tolist() == [journal_end(journal)]
 
 
 def test_a_position_is_gone_only_if_no_recorder_has_it(venue_folder: Path, aeron_dir: str):

@@ -8,14 +8,14 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
 from pathlib import Path
-from unittest.mock import Mock, patch
+from unittest.mock import patch
 
 import pytest
 
-from seriatim._transport.recorder_connection import RecorderConnection, RecorderConnectionPool
+from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim.client.history import SessionHistory
 from seriatim.config import IPC, ClientConfig
-from seriatim.errors import Disconnected
+from seriatim.errors import NoAnswer
 from seriatim.journal import JournalReader
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.recorder.follow import Follower, follow, ring
@@ -121,11 +121,12 @@ def test_a_query_is_woken_by_its_response(tmp_path: Path, aeron_dir: str):
 
     with recording(venue.config), closing(pool), closing(history):
         wait_for(lambda: not history.poll() and history.epoch and not is_readable(0.02))
-        with patch("seriatim._transport.recorder_connection.RecorderConnection.step_s", NEVER_S), venue.epoch():
+        with venue.epoch():
             venue.trade(10)
             while not history.poll():
                 assert is_readable(TIMEOUT_S)
-        assert not pool.in_use
+        with pool.watching() as descriptors:
+            assert not descriptors
 
 
 @pytest.mark.system
@@ -151,10 +152,8 @@ def test_a_closed_remote_follower_needs_no_garbage_collection(tmp_path: Path, ae
         assert "eventpoll" not in os.path.realpath(link)
 
 
-def test_connecting_ends_as_soon_as_its_driver_has_stopped():
+def test_a_follower_names_the_driver_that_it_lacks():
     with embedded_driver() as driver:
-        connection = RecorderConnection(driver.dir, IPC, None, Mock(), None)
-        steps = connection.sending(Mock())
-        assert all("no recorder serves" in next(steps) for _ in range(3))
-    with closing(connection), pytest.raises(Disconnected, match="has stopped"):
-        next(steps)
+        pass
+    with pytest.raises(NoAnswer, match="no media driver"):
+        follow(channel=IPC, aeron_dir=driver.dir, timeout_s=0.05)

@@ -1,23 +1,19 @@
 """Any authenticated user can query the recorder for the venue's instruments."""
 
-from contextlib import closing
 from decimal import Decimal
 from pathlib import Path
 
 import pytest
 
-from seriatim._transport import recorder_query
-from seriatim.aeron import Aeron
 from seriatim.auth.users import User
 from seriatim.client import Client, fetch_instruments
 from seriatim.client._instruments import instruments
-from seriatim.config import FOLLOW_STREAM, IPC, ClientConfig
+from seriatim.config import IPC, ClientConfig
 from seriatim.engine import LISTING, Instrument, ListingStatus
 from seriatim.errors import FollowRefused, NoRecorder
 from seriatim.schemas import FollowEnd, Roles, TradingPhase
 from tests.bus.bus_help import instrument
 from tests.recorder.recorder_help import running
-from tests.waiting import TIMEOUT_S, wait_for
 
 
 @pytest.mark.system
@@ -45,10 +41,9 @@ def test_any_user_gets_all_instruments_including_one_just_defined(tmp_path: Path
 
 
 @pytest.mark.system
-@pytest.mark.usefixtures("long_discovery")
 def test_instruments_spanning_several_messages_arrive_complete(tmp_path: Path, aeron_dir: str):
     count = 5_000
-    with running(tmp_path, aeron_dir), Client(ClientConfig(aeron_dir=aeron_dir)) as operator:
+    with running(tmp_path, aeron_dir), Client(ClientConfig(aeron_dir=aeron_dir, recorder=IPC)) as operator:
         for number in range(1, count + 1):
             operator.submit(instrument(number))
         operator.wait_all()
@@ -58,17 +53,3 @@ def test_instruments_spanning_several_messages_arrive_complete(tmp_path: Path, a
 def test_an_instruments_query_without_a_recorder_raises(aeron_dir: str):
     with pytest.raises(NoRecorder, match="seriatim recorder"):
         instruments(ClientConfig(aeron_dir=aeron_dir, recorder=IPC, timeout_s=0.5))
-
-
-@pytest.mark.usefixtures("long_discovery")
-def test_a_default_recorder_that_has_subscribed_is_waited_for_until_it_is_gone(aeron_dir: str, monkeypatch):
-    config = ClientConfig(aeron_dir=aeron_dir)
-    query = recorder_query.RecorderQuery(config, "instruments", lambda *_: pytest.fail("no challenge"), 2 * TIMEOUT_S)
-    with closing(query), Aeron(aeron_dir) as aeron:
-        with aeron.add_subscription(IPC, FOLLOW_STREAM) as slow_recorder:
-            wait_for(lambda: query.poll() or slow_recorder.poll(lambda *_: None))
-            monkeypatch.setattr(recorder_query, "DISCOVERY_TIMEOUT_S", 0)
-            query.start_timeout()
-            assert query.poll() == []
-        with pytest.raises(NoRecorder):
-            wait_for(query.poll)

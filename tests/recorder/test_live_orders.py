@@ -25,10 +25,9 @@ def rows(orders: np.ndarray) -> list[tuple[Any, ...]]:
     return orders[COMPARED_COLUMNS].tolist()
 
 
-@pytest.mark.usefixtures("long_discovery")
 def test_a_client_gets_its_live_orders_as_the_venue_has_them(tmp_path: Path, aeron_dir: str):
     with running(tmp_path, aeron_dir):
-        config = ClientConfig(aeron_dir=aeron_dir)
+        config = ClientConfig(aeron_dir=aeron_dir, recorder=IPC)
         with Client(config) as maker, Client(config) as taker:
             assert maker.orders().orders.tolist() == []
             maker.call(instrument())
@@ -63,9 +62,8 @@ def test_a_query_includes_every_order_that_the_client_has_seen_accepted(tmp_path
 
 
 @pytest.mark.system
-@pytest.mark.usefixtures("long_discovery")
 def test_orders_spanning_several_messages_arrive_complete(tmp_path: Path, aeron_dir: str):
-    with running(tmp_path, aeron_dir), Client(ClientConfig(aeron_dir=aeron_dir)) as client:
+    with running(tmp_path, aeron_dir), Client(ClientConfig(aeron_dir=aeron_dir, recorder=IPC)) as client:
         client.call(instrument())
         for cl_ord_id in range(1, 6_001):
             client.submit(order(cl_ord_id))
@@ -84,12 +82,11 @@ def test_an_orders_query_without_a_recorder_raises(tmp_path: Path, aeron_dir: st
     assert issubclass(NoRecorder, NoAnswer)
 
 
-@pytest.mark.usefixtures("long_discovery")
 def test_a_user_cannot_query_another_users_orders(tmp_path: Path, aeron_dir: str):
     users = User("desk", b"desk's", Roles.TRADE), User("rival", b"rival's", Roles.TRADE | Roles.OBSERVE)
     with (
         running(tmp_path, aeron_dir, key=b"venue", users=users),
-        Client(ClientConfig(aeron_dir=aeron_dir, user="desk", key=b"desk's")) as desk,
+        Client(ClientConfig(aeron_dir=aeron_dir, recorder=IPC, user="desk", key=b"desk's")) as desk,
     ):
         assert len(desk.orders().orders) == 0
         rival = ClientConfig(aeron_dir=aeron_dir, user="rival", key=b"rival's")

@@ -14,7 +14,6 @@ from typing import Any, Self
 import numpy as np
 import pytest
 
-from seriatim._transport.recorder_connection import DISCOVERY_TIMEOUT_S
 from seriatim.auth.users import User
 from seriatim.client import Client, Link
 from seriatim.client.history import SessionHistory
@@ -41,6 +40,8 @@ ORDERS = 60
 """Number of resting orders, of one lot each."""
 LIVENESS_S = 3.5
 """The driver's client liveness timeout in these tests."""
+DISCOVERY_TIMEOUT_S = 2.0
+"""As in client/src/reader/fetch.rs."""
 
 
 class Maker:

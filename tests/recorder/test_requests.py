@@ -1,4 +1,4 @@
-"""A requester gets its replies from a recorder, which shows it nothing else."""
+"""A requester gets its replies from the node, and missed ones from a recorder, which shows it nothing else."""
 
 import asyncio
 import signal
@@ -7,20 +7,19 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from pathlib import Path
-from unittest.mock import patch
 
 import pytest
 
-from seriatim import AsyncClient, Client, ClientConfig
+from seriatim import AsyncClient, Client, ClientConfig, Link, subscribe
+from seriatim._core.bus import encode
 from seriatim.auth.users import User
-from seriatim.errors import Disconnected, FollowRefused, NoAnswer
-from seriatim.recorder.follow import subscription
+from seriatim.errors import Disconnected, FollowRefused, NoAnswer, NoRecorder
 from seriatim.recorder.follow.bus import VenueBus
 from seriatim.recorder.follow.bus_request import BusRequest
 from seriatim.schemas import Roles
 from tests.bus.bus_help import external_driver
 from tests.recorder.recorder_help import recorder_counters, running
-from tests.recorder.subscriber_help import echoing
+from tests.recorder.subscriber_help import echoing, take
 from tests.waiting import TIMEOUT_S, wait_for
 
 KEY = b"k" * 32
@@ -40,12 +39,22 @@ def alice(operator: ClientConfig) -> ClientConfig:
     return replace(operator, user=ALICE.name, key=ALICE.key)
 
 
-def test_threads_share_one_stream_and_each_gets_its_reply(alice: ClientConfig):
-    sent = [b"%d" % index for index in range(100)]
-    with Client(alice) as client, ThreadPoolExecutor(4) as pool:
-        assert client.request("echo", b"").user == "operator"
-        with patch.object(subscription, "subscribe_to_replies", side_effect=AssertionError("a second stream")):
-            assert list(pool.map(lambda payload: client.request("echo", payload).payload, sent)) == sent
+def test_hundreds_of_threads_and_sessions_wait_at_once_without_a_follower(alice: ClientConfig):
+    def ask(caller: Client, payload: bytes) -> bytes:
+        return caller.request("held", payload).payload
+
+    sent = [b"%d" % index for index in range(300)]
+    with (
+        subscribe("held", start="now", config=replace(alice, user="", key=KEY)) as requests,
+        Link(alice) as link,
+        ThreadPoolExecutor(len(sent)) as pool,
+    ):
+        replies = pool.map(ask, link.sessions(100) * 3, sent)
+        held, replier = take(requests, len(sent)), link.session()
+        wait_for(lambda: recorder_counters(alice.aeron_dir)["followers"] == 2)  # this subscriber, and that of `echo`
+        for request in reversed(held):
+            replier.submit(encode("held", request.payload, request.seq, request.session))
+        assert list(replies) == sent
 
 
 def test_tasks_get_their_replies_and_closing_ends_a_wait(alice: ClientConfig):
@@ -79,23 +88,24 @@ def test_a_signal_handlers_timeout_is_not_taken_for_the_requests(alice: ClientCo
         signal.signal(signal.SIGUSR1, previous)
 
 
-def test_a_keyed_retry_finds_the_earlier_reply(alice: ClientConfig, monkeypatch: pytest.MonkeyPatch):
-    monkeypatch.setattr("seriatim.client._replies.KEPT_MAX", 1)
+def test_a_keyed_retry_finds_the_first_reply_as_it_was_forwarded(alice: ClientConfig):
     with Client(alice, name="desk") as client:
         first = client.request("echo", b"once", key="k")
-        assert client.request("echo", b"once", key="k") == first
-        client.request("echo", b"evicts it")
+        assert (first.user, first.topic, first.payload) == ("operator", "echo", b"once")
+        client.call(encode("echo", b"a second reply", first.reply_to, client.session))
         assert client.request("echo", b"once", key="k") == first
     with Client(alice, name="desk") as client:
         assert client.request("echo", b"once", key="k") == first
 
 
-def test_an_idle_requester_frees_its_slot(alice: ClientConfig, monkeypatch: pytest.MonkeyPatch):
-    monkeypatch.setattr("seriatim.client._replies.IDLE_S", 0.0)
-    with Client(alice) as client:
-        client.request("echo", b"")
-        wait_for(lambda: not client._replies._is_running and recorder_counters(alice.aeron_dir)["followers"] == 1)
-        assert client.request("echo", b"again").payload == b"again"
+def test_a_keyed_retry_waits_for_a_reply_that_does_not_exist_yet(alice: ClientConfig):
+    with Client(alice) as client, Client(alice) as replier, ThreadPoolExecutor(1) as pool:
+        seq = client.publish("late", b"", key="k")
+        with pytest.raises(NoAnswer, match=f"seq {seq}"):
+            client.request("late", b"", key="k", timeout_s=0.1)
+        reply = pool.submit(client.request, "late", b"", key="k")
+        replier.call(encode("late", b"now", seq, client.session))
+        assert reply.result().payload == b"now"
 
 
 def test_a_publisher_is_served_nothing_but_its_own_replies(alice: ClientConfig, operator: ClientConfig):
@@ -116,10 +126,12 @@ def test_a_publisher_is_served_nothing_but_its_own_replies(alice: ClientConfig, 
                 reply = client.request("echo", b"")
 
 
-def test_the_timeout_names_a_missing_recorder(tmp_path: Path, aeron_dir: str):
+def test_only_a_repeated_request_needs_a_recorder(tmp_path: Path, aeron_dir: str):
     with (
         running(tmp_path, aeron_dir, is_recorded=False),
         Client(ClientConfig(aeron_dir=aeron_dir, recorder="")) as client,
-        pytest.raises(NoAnswer, match=r"none is configured|no recorder has responded"),
     ):
-        client.request("echo", b"", timeout_s=0.05)
+        with pytest.raises(NoAnswer, match="check that a service runs"):
+            client.request("echo", b"", timeout_s=0.05, key="k")
+        with pytest.raises(NoRecorder, match="none is configured"):
+            client.request("echo", b"", key="k")

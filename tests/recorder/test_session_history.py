@@ -4,15 +4,13 @@ import struct
 import time
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
-from dataclasses import replace
-from itertools import repeat
 from pathlib import Path
 
 import numpy as np
 import pytest
 
 from seriatim._common.log import Log
-from seriatim._transport.recorder_connection import RecorderConnection, RecorderConnectionPool
+from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim.auth.users import User
 from seriatim.client import Client
 from seriatim.client.history import SessionHistory
@@ -136,76 +134,33 @@ def test_each_event_comes_with_its_command_even_after_truncation(tmp_path: Path)
 
 
 @pytest.mark.system
-def test_queries_reuse_one_connection_while_the_recorder_lives(
-    tmp_path: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
-):
-    monkeypatch.setattr("seriatim._transport.recorder_connection.IDLE_TIMEOUT_S", 600)
-    pool, received = RecorderConnectionPool(), Collected()
+def test_a_pool_outlasts_a_restart_of_its_recorder(tmp_path: Path, aeron_dir: str):
+    received = Collected()
     with SupervisedNode(tmp_path / "journal", aeron_dir=aeron_dir, options=SMALL_SEGMENTS) as venue:
         config = venue.client_config(recorder=IPC)
-        with Client(config) as client, WatchedRecorder(venue.journal, tmp_path / "log", aeron_dir) as recorder:
-            for cl_ord_id in range(1, 6):
-                client.call(order(cl_ord_id))
-            used = set()
-            for event in range(1, 6):
-                wait_for(SessionHistory(config, client.session, event, event, received, lines=pool).poll)
-                used.add(connection := pool.acquire(IPC))
-                assert connection is not None
-                pool.release(connection)
-            assert (len(used), len(received.rows)) == (1, 5)
-            recorder.stop()
-            recorder.start()
-            wait_for(SessionHistory(config, client.session, 1, 1, received, lines=pool).poll)
-            assert pool.acquire("aeron:ipc?alias=other") is None, (
-                "a query that fails over must reach the other recorder"
-            )
-    pool.close()
-
-
-@pytest.mark.system
-def test_a_query_that_cannot_connect_in_time_takes_a_connection_that_has_become_idle(
-    tmp_path: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
-):
-    monkeypatch.setattr("seriatim._transport.recorder_connection.IDLE_TIMEOUT_S", 600)
-    with SupervisedNode(tmp_path / "journal", aeron_dir=aeron_dir, options=SMALL_SEGMENTS) as venue:
-        config, other = venue.client_config(recorder=IPC), f"{IPC}?alias=other"
         with (
             Client(config) as client,
-            WatchedRecorder(venue.journal, tmp_path / "log", aeron_dir),
+            WatchedRecorder(venue.journal, tmp_path / "log", aeron_dir) as recorder,
             closing(RecorderConnectionPool()) as pool,
         ):
-            client.call(order(1))
-            wait_for(SessionHistory(config, client.session, 1, 1, Collected(), lines=pool).poll)
-            assert pool.acquire(other) is None
-            busy = pool.acquire(IPC)
-            assert busy is not None, "asking for another recorder must not close it"
-            attempts: list[str] = []
-
-            def stall(connection: RecorderConnection, message: str) -> Iterator[str]:
-                attempts.append(connection.channel)
-                return repeat(message)
-
-            monkeypatch.setattr(RecorderConnection, "_open", stall)
-            both = replace(config, recorder=None, recorders=(IPC, other))
-            query = SessionHistory(both, client.session, 1, 1, Collected(), lines=pool)
-            wait_for(lambda: query.poll() or other in attempts)
-            pool.release(busy)
-            query.poll()
-            assert pool.acquire(IPC) is None
-            wait_for(query.poll)
+            for event, restart in enumerate((recorder.stop, recorder.kill, lambda: None), 1):
+                client.call(order(event))
+                wait_for(SessionHistory(config, client.session, event, event, received, lines=pool).poll)
+                restart()
+                recorder.start()
+            assert len(received.rows) == 3
 
 
 @pytest.mark.system
 def test_a_query_fails_if_the_row_sizes_differ(tmp_path: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch):
-    monkeypatch.setattr("seriatim.client.history.EVENT", np.dtype("V8"))
     monkeypatch.setattr("seriatim.client._session_orders.LIVE_ORDER", np.dtype("V8"))
-    with SupervisedNode(tmp_path / "journal", aeron_dir=aeron_dir, options=SMALL_SEGMENTS) as venue:
-        config = venue.client_config(recorder=IPC)
-        with Client(config) as client, WatchedRecorder(venue.journal, tmp_path / "log", aeron_dir):
-            client.call(order(1))
-            for query in (lambda: read(config, client.session, 1, 1), client.orders):
-                with pytest.raises(FollowRefused, match="unsupported_version"):
-                    query()
+    with (
+        running(tmp_path, aeron_dir),
+        Client(ClientConfig(aeron_dir=aeron_dir, recorder=IPC)) as client,
+        pytest.raises(FollowRefused) as refused,
+    ):
+        client.orders()
+    assert refused.value.reason is FollowEnd.UNSUPPORTED_VERSION
 
 
 @pytest.mark.system
@@ -304,10 +259,9 @@ def test_a_history_resumes_when_the_recorder_restarts(tmp_path: Path, aeron_dir:
     assert list(map(int, received.gateway_fields()[1:])) == list(range(1, count + 2))
 
 
-@pytest.mark.usefixtures("long_discovery")
 def test_a_history_query_without_permission_or_recorder_raises(tmp_path: Path, aeron_dir: str):
     users = User("desk", b"desk's", Roles.TRADE), User("rival", b"rival's", Roles.TRADE | Roles.OBSERVE)
-    rival = ClientConfig(user="rival", key=b"rival's", aeron_dir=aeron_dir)
+    rival = ClientConfig(user="rival", key=b"rival's", aeron_dir=aeron_dir, recorder=IPC)
     with (
         running(tmp_path, aeron_dir, key=b"venue", users=users),
         Client(ClientConfig(user="desk", key=b"desk's", aeron_dir=aeron_dir)) as desk,

@@ -15,7 +15,7 @@ import pytest
 
 from seriatim import Client, ClientConfig, RecorderConfig, SequencedMessage, subscribe, subscribe_async
 from seriatim.engine import NewOrder, Side
-from seriatim.errors import ConfigError, FollowRefused, NoRecorder, PositionGone
+from seriatim.errors import ConfigError, NoRecorder, PositionGone
 from seriatim.journal import JournalClosed
 from seriatim.journal.storage.bounds import journal_start
 from seriatim.recorder.follow import LogPosition
@@ -206,12 +206,9 @@ def test_a_time_just_after_the_start_of_a_truncated_event_log_is_found(venue_fol
         assert take(subscription, 1)[0].seq > first.seq > 1
 
 
-def test_an_older_or_missing_recorder_is_reported(venue: Venue, monkeypatch: pytest.MonkeyPatch):
+def test_a_missing_recorder_is_reported(venue: Venue):
     with pytest.raises(NoRecorder, match="none is configured"):
         subscribe(config=replace(venue.client.config, recorder=""))
-    monkeypatch.setattr("seriatim.recorder.follow.remote_bus.SCHEMA_VERSION_MIN", 1_000)
-    with pytest.raises(FollowRefused, match="upgrade it"):
-        subscribe(config=venue.client.config)
 
 
 @pytest.mark.parametrize(

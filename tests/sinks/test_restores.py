@@ -1,6 +1,5 @@
 """Sinks after restores and truncation. The oracle is the event log of the venue's current journal."""
 
-import math
 import shutil
 import subprocess
 import sys
@@ -17,7 +16,6 @@ from seriatim.config import IPC, RecorderConfig
 from seriatim.errors import ConfigError, PositionGone
 from seriatim.journal.storage.claims import readers
 from seriatim.recorder.event_log import EventLog, Events
-from seriatim.recorder.follow.remote import RemoteSource
 from seriatim.sinks.cluster_source import ClusterRecorders
 from seriatim.sinks.cursor import Cursor
 from seriatim.sinks.parquet import ParquetStore
@@ -261,17 +259,11 @@ def write_remotely(histories: Histories, name: str, database: PostgresReader, ae
 @pytest.mark.system
 @pytest.mark.parametrize("names", [("early", "lost"), ("lost", "early"), ("early", "", "lost"), ("lost", "")], ids=str)
 def test_a_remote_sink_with_once_does_not_end_at_a_recorder_that_lags(
-    histories: Histories, names: tuple[str, ...], tmp_path: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
+    histories: Histories, names: tuple[str, ...], tmp_path: Path, aeron_dir: str
 ):
     """The journal `early` is the beginning of `lost`. A recorder without a name is down."""
     channels = [f"aeron:udp?endpoint=127.0.0.1:{free_port()}" for _ in names]
-    down = {channel for name, channel in zip(names, channels, strict=True) if not name}
-    check_deadline, key = RemoteSource._check_deadline, b"k" * 32
-    monkeypatch.setattr(
-        RemoteSource,
-        "_check_deadline",
-        lambda source, message, _: check_deadline(source, message, 0 if source.channel in down else math.inf),
-    )
+    key = b"k" * 32
     log = histories.log("lost")
     recorders = ClusterRecorders(journal=journal_id_of(log), channels=channels, aeron_dir=aeron_dir, key=key)
     with ExitStack() as stack:

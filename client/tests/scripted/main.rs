@@ -3,6 +3,8 @@
 mod callers;
 mod discovery;
 mod failover;
+mod reads;
+mod replies;
 
 use client::config::{Claim, Config, EVENTS_KEPT_MAX, MS_NS, SECOND_NS};
 use client::error::Error;

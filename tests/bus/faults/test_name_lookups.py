@@ -6,7 +6,6 @@ import sys
 from contextlib import ExitStack, closing
 from dataclasses import replace
 from pathlib import Path
-from unittest.mock import patch
 
 import pytest
 
@@ -87,8 +86,7 @@ def a_silent_lookup_delays_nothing(site: Site) -> None:
         name_server.bind(("127.0.0.1", 53))
         with site.client(*hosts) as client, site.receiver(*hosts) as receiver:
             seq = int(client.call(order(1))["seq"][-1])
-            with patch("seriatim._transport.recorder_choice.CONNECT_TIMEOUT_S", SILENT_LOOKUP_S):
-                assert len(instruments(site.client("mute", "known").config)) == 1
+            assert len(instruments(site.client("mute", "known").config)) == 1
             receiver.wait_until_current(TIMEOUT_S)
         site.hosts.write_text("")  # the last known address serves
         with follow(seq, channel=list(map(RECORDER, hosts)), aeron_dir=config.aeron_dir, key=config.key) as follower:
