@@ -67,8 +67,9 @@ pub trait Connection: FrameOutput {
     fn response_stream(&self) -> (&str, i32);
     /// Sets whether the server reads short commands. A connection need not send any.
     fn allow_short_frames(&mut self, _is_allowed: bool) {}
-    /// Makes the next frame start a new message.
-    fn end_message(&mut self);
+    /// Pushes a request as a transport message of its own. It is not padded, because its last field may reach to its
+    /// end.
+    fn push_message(&mut self, message: &[u8]);
     /// Sends the pushed frames, as far as back pressure allows.
     fn flush(&mut self) -> FlushState;
     /// Returns the number of pushed bytes that are not sent yet.
@@ -78,14 +79,4 @@ pub trait Connection: FrameOutput {
     fn poll(&mut self, on_message: impl FnMut(&[u8]) -> bool) -> usize;
     /// Returns the connection's counters.
     fn traffic(&self) -> Traffic;
-
-    /// Pushes a request as a transport message of its own, not batched with other frames.
-    fn push_message(&mut self, message: &[u8]) {
-        self.end_message();
-        self.push(message.len(), |buffer| {
-            buffer[..message.len()].copy_from_slice(message);
-            message.len()
-        });
-        self.end_message();
-    }
 }

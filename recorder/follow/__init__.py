@@ -11,7 +11,6 @@ from seriatim._common.limits import CLIENT_TIMEOUT_S
 from seriatim._common.virtual import VIRTUAL
 from seriatim.auth._tls import resolve_ca
 from seriatim.auth.keys import resolve_key
-from seriatim.config import default_aeron_dir, driver_folder
 from seriatim.errors import ConfigError
 from seriatim.recorder.event_log.position import LogPosition
 from seriatim.recorder.event_log.reader import CommittedLog
@@ -95,8 +94,7 @@ def follow(
     if content not in ("order", "events"):
         raise ConfigError(f"content is {content!r}; it must be 'order' or 'events'")
     from_seq, _, to_verify = position = check_start(from_seq, from_index, epoch, after, content)
-    if behind_max is not None:
-        behind_max = check_integer("behind_max", behind_max, 0, SEQ_MAX)
+    behind_max = None if behind_max is None else check_integer("behind_max", behind_max, 0, SEQ_MAX)
     check_sources(journal, log, channel)
     key, tls_ca = resolve_key(key, key_file), resolve_ca(None, tls_ca_file)
     timeouts = {"timeout_s": timeout_s, "reconnect_s": reconnect_s}
@@ -105,10 +103,8 @@ def follow(
     if VIRTUAL.venue is not None:
         source = VIRTUAL.venue.source(content, *position[:2])
     elif channel is not None:
-        folder, channels = driver_folder(aeron_dir or default_aeron_dir()), check_channels(channel)
-        recorders = RecorderList.of_channels(
-            channels, reconnect_s, aeron_dir=folder, egress=response_channel, tls_ca=tls_ca, user=user, key=key
-        )
+        settings = {"aeron_dir": aeron_dir, "egress": response_channel, "tls_ca": tls_ca, "user": user, "key": key}
+        recorders = RecorderList.of_channels(check_channels(channel), reconnect_s, **settings)
         source = RemoteSource.following(recorders, content, position, timeout_s)
     elif content == "order":
         if journal is None:

@@ -7,7 +7,7 @@ from typing import Any, Protocol, Self, runtime_checkable
 from seriatim._core import client as core
 from seriatim._transport.discovery import addresses_of, open_reader_link, with_learned_members
 from seriatim._transport.link_settings import LinkSettings, reader_settings
-from seriatim.config import ClientConfig
+from seriatim.config import ClientConfig, default_aeron_dir, driver_folder
 
 SETTINGS_CHECK_S = 0.5
 """Interval at which a follower looks for changes to its cluster file."""
@@ -35,6 +35,7 @@ class RecorderList:
     @classmethod
     def of_channels(cls, channels: Sequence[str], reconnect_s: float, **settings: Any) -> Self:
         """The given recorders. `settings` are `aeron_dir`, `egress`, `tls_ca`, `user` and `key`."""
+        settings["aeron_dir"] = driver_folder(settings["aeron_dir"] or default_aeron_dir())
         if isinstance(channels, ClusterChannels):
             config = channels.client_config(reconnect_s=reconnect_s, **settings)
             return cls(lambda: reader_settings(config.current()))

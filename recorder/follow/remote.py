@@ -3,12 +3,13 @@ duplicates, and fails over; see `client/src/reader/stream.rs`.
 """
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Self, TypeAlias
+from typing import Self, TypeAlias
 
 import numpy as np
 
 from seriatim._common.log import Log
 from seriatim._core import client as core
+from seriatim._transport.read_values import Position, StreamOutput
 from seriatim.auth._follow_proof import NO_CLUSTER
 from seriatim.config import ClientConfig
 from seriatim.engine import EVENT, LISTING, EventArray
@@ -18,9 +19,6 @@ from seriatim.recorder.follow.bus_request import BusRequest
 from seriatim.recorder.follow.commands import Commands
 from seriatim.recorder.follow.recorder_list import SETTINGS_CHECK_S, RecorderList
 from seriatim.recorder.follow.sources import ANY_POSITION, Batch
-
-if TYPE_CHECKING:
-    from seriatim._core.client import Position, StreamOutput
 
 log = Log("seriatim.follow")
 
@@ -79,7 +77,7 @@ class RemoteSource:
     def subscribing(cls, config: ClientConfig, start: Start, wanted: BusRequest) -> Self:
         """Stream events with their messages from the recorders of a client."""
 
-        def open_stream(link: core.Link, position: "Position") -> "core.Read[StreamOutput]":
+        def open_stream(link: core.Link, position: Position) -> "core.Read[StreamOutput]":
             from_time_ns = wanted.from_time_ns if position[1] == start[0] else 0
             selection = wanted.selection() if wanted.is_selective else None
             return core.Read.subscribe(link, selection, from_time_ns, position, config.timeout_s)

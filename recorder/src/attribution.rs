@@ -56,7 +56,8 @@ pub fn session_owners(bytes: &[u8]) -> Option<BTreeMap<u32, (&str, &str)>> {
     Some(owners)
 }
 
-/// Returns the name under which tables and messages show a user. No user can pass for the operator: no name has a space.
+/// Returns the name under which tables and messages show a user. No user can pass for the operator: no name has a
+/// space.
 pub fn owner_label(name: &UserName) -> Cow<'_, str> {
     match unpadded(name) {
         name if name.is_empty() => "operator".into(),

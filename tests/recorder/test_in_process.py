@@ -67,7 +67,9 @@ def test_an_amended_id_is_served_with_its_own_successor(tmp_path: Path, aeron_di
         stack.callback(stopped.set)
         client = ClientConfig(aeron_dir=aeron_dir, key=config.key, recorder=IPC, timeout_s=TIMEOUT_S)
         assert fetch_instruments(client).retired == {1: 4, 2: 3}
-        monkeypatch.setattr(_instruments, "OPTIONS_SCHEMA_VERSION", 2**16)  # as if either side were of release 0.4.0
+        monkeypatch.setattr(
+            _instruments, "OPTIONS_SCHEMA_VERSION", 2**16 - 1
+        )  # as if either side were of release 0.4.0
         assert fetch_instruments(client).retired == {1: 4, 2: 3}
         monkeypatch.setattr(_instruments, "LINKS_TRAILER", b"")  # as if either side were of release 0.3.0
         assert instruments(client)["id"].tolist() == [1, 4, 2, 3]

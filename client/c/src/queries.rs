@@ -81,8 +81,8 @@ pub unsafe extern "C" fn seriatim_instruments(
     unsafe { list(client, (instruments, capacity, "instruments"), count, Client::instruments) }
 }
 
-/// Queries the wallets of the session's owner, after all that the venue has acknowledged. It writes the first `capacity`
-/// of them, and sets `*count` to the number of all.
+/// Queries the wallets of the session's owner, after all that the venue has acknowledged. It writes the first
+/// `capacity` of them, and sets `*count` to the number of all.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seriatim_balances(
     client: *const SeriatimClient,

@@ -11,7 +11,8 @@ use std::ptr::null_mut;
 use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
-/// Receives each message of some topics once, in log order, also through failovers. Calls of several threads take turns.
+/// Receives each message of some topics once, in log order, also through failovers. Calls of several threads take
+/// turns.
 pub struct SeriatimSubscription(Mutex<Subscription>);
 
 /// A published message with its position in the log.
@@ -142,8 +143,8 @@ pub unsafe extern "C" fn seriatim_unsubscribe(subscription: *mut SeriatimSubscri
 
 /// Publishes a message like `seriatim_publish`, and writes the first reply to it to `*reply`.
 ///
-/// It returns `SERIATIM_STATUS_NO_RESPONSE` if there is none `timeout_ns` after the ack. Repeated with the same `key` in
-/// the same session, it publishes nothing and returns the reply to the first request.
+/// It returns `SERIATIM_STATUS_NO_RESPONSE` if there is none `timeout_ns` after the ack. Repeated with the same `key`
+/// in the same session, it publishes nothing and returns the reply to the first request.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seriatim_request(
     client: *const SeriatimClient,

@@ -354,8 +354,10 @@ impl Connection for AeronConnection {
         }
     }
 
-    fn end_message(&mut self) {
-        self.outbox().map(Outbox::end_message);
+    fn push_message(&mut self, message: &[u8]) {
+        if let Some(outbox) = self.outbox() {
+            outbox.push_message(message);
+        }
     }
 
     #[inline]

@@ -22,8 +22,8 @@ pub struct Config {
     pub members: Vec<String>,
     /// Aeron channel for responses; by default they return the way that requests go, also through NAT.
     pub egress: Option<String>,
-    /// Channels of the recorders that serve queries, subscriptions and missed events. By default a local client tries `aeron:ipc`,
-    /// and that of a cluster learns them.
+    /// Channels of the recorders that serve queries, subscriptions and missed events. By default a local client tries
+    /// `aeron:ipc`, and that of a cluster learns them.
     pub recorders: Option<Vec<String>>,
     /// Owner of the key; empty for the operator.
     pub user: String,

@@ -1,4 +1,5 @@
-//! The blocking client for Rust programs. Start at [`Client`] and [`Subscription`]; `examples/trade.rs` is a complete program.
+//! The blocking client for Rust programs. Start at [`Client`] and [`Subscription`]; `examples/trade.rs` is a complete
+//! program.
 
 mod blocking;
 mod command;

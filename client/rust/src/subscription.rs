@@ -70,7 +70,8 @@ impl Subscription {
 
     /// Waits up to `timeout` for the next message. With zero it only polls.
     ///
-    /// After [`Error::Disconnected`], which follows an outage longer than [`Config::reconnect`], it may be called again.
+    /// After [`Error::Disconnected`], which follows an outage longer than [`Config::reconnect`], it may be called
+    /// again.
     pub fn receive(&mut self, timeout: Duration) -> Result<Option<Message<'_>>, ReadError> {
         if self.taken == self.messages.count() && !self.fill(nanoseconds(timeout))? {
             return Ok(None);

@@ -51,8 +51,7 @@ impl<T: Transport> Link<T> {
         // A reply or the node's state may follow any number of unread events.
         let awaits_node = reads.awaits_node();
         let unshared_slot = sessions.all.first().and_then(Option::as_ref).filter(|_| !config.is_shared).map(|_| 0);
-        let (mut is_lost, mut responses) = (false, Vec::new());
-        let handshake = &mut peer.handshake;
+        let (mut is_lost, mut responses, handshake) = (false, Vec::new(), &mut peer.handshake);
         let count = peer.connection.poll(|message| {
             handshake.silent_ns = 0;
             // A logon takes effect before the frames that follow its response are routed.
@@ -67,9 +66,8 @@ impl<T: Transport> Link<T> {
                 match reader {
                     _ if matches!(session.state, State::Migrating { .. }) => return false,
                     _ if awaits_node => {}
-                    Some((_, queue_limit)) if session.is_logged_on() && session.is_caught_up() => {
-                        let len = session.queue.len();
-                        let fits = len == 0 || len + message.len() / EGRESS_FRAME_BYTES_MIN <= queue_limit;
+                    Some((_, limit)) if session.is_logged_on() && session.is_caught_up() => {
+                        let fits = has_space(session.queue.len(), message, limit);
                         return fits.then(|| session.decode(message, now_ns)).is_some();
                     }
                     _ if session.has_read_ahead(ahead_bytes) => return false,
@@ -84,13 +82,10 @@ impl<T: Transport> Link<T> {
                 }
                 match frame {
                     EgressFrame::CopyTo(session) => subscriber = Some(session),
-                    EgressFrame::Session(session) => {
-                        let addressed = subscriber.take().unwrap_or(session);
-                        sessions.deliver(sessions.recipient(addressed), bytes, reader, now_ns);
+                    EgressFrame::Session(id) => {
+                        sessions.deliver(sessions.recipient(subscriber.take().unwrap_or(id)), bytes, reader, now_ns);
                     }
-                    EgressFrame::Refused { number, reason, expected, .. }
-                        if sessions.requests.contains_key(&number) =>
-                    {
+                    EgressFrame::Refused { number, reason, expected, .. } if sessions.is_request(number) => {
                         responses.push(LogonResponse::Refused { number, reason, expected });
                     }
                     EgressFrame::Refused { number: KEY_PROOF_ID, reason, .. } => {
@@ -118,12 +113,18 @@ impl<T: Transport> Link<T> {
             }
             true
         });
-        reads.notify_replies();
+        self.finish_poll(responses, is_lost, now_ns);
+        count
+    }
+
+    /// Acts on what a poll has found, once the connection is no longer borrowed.
+    #[inline]
+    fn finish_poll(&mut self, responses: Vec<LogonResponse>, is_lost: bool, now_ns: i64) {
+        self.reads.notify_replies();
         responses.into_iter().for_each(|response| self.on_logon_response(response, now_ns));
         if is_lost {
             self.drop_connection();
         }
-        count
     }
 
     /// Reads the connection that a session is leaving. Returns false if the connection has ended.
@@ -139,6 +140,12 @@ impl<T: Transport> Link<T> {
     }
 }
 
+/// Returns true if the events of a message fit a queue of this length, or if that is empty.
+#[inline]
+fn has_space(queue_len: usize, message: &[u8], queue_limit: usize) -> bool {
+    queue_len == 0 || queue_len + message.len() / EGRESS_FRAME_BYTES_MIN <= queue_limit
+}
+
 impl<C: Connection> Sessions<C> {
     /// Sets up a session's route for resent frames, which arrive before its logon response and continue from where its
     /// last connection stopped.
@@ -150,6 +157,10 @@ impl<C: Connection> Sessions<C> {
         session.resend = if has_copies { Resend::EventsAndCopies } else { Resend::Events };
         let id = session.claim.session;
         self.routes.replace(id, slot as u32 + 1);
+    }
+
+    fn is_request(&self, number: u64) -> bool {
+        self.requests.contains_key(&number)
     }
 
     /// Returns the slot that gets a session's events.

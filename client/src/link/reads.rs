@@ -19,7 +19,8 @@ use std::task::Waker;
 const RUNNING_MAX: usize = 16;
 /// Time for which a link that connects on demand stays with the members. Each connection costs them shared memory.
 const LINGER_NS: i64 = 3 * SECOND_NS;
-/// Interval at which such a link with a stream asks them for the recorders: the one in use may be the last that it knows.
+/// Interval at which such a link with a stream asks them for the recorders: the one in use may be the last that it
+/// knows.
 const REFRESH_INTERVAL_NS: i64 = 300 * SECOND_NS;
 
 enum Stage<C> {
@@ -246,14 +247,14 @@ impl<T: Transport> Link<T> {
         self.reads.entries.get(&id).map_or_else(|| self.reads.replies.has_result(id), Entry::is_ready)
     }
 
-    /// Takes the next output of a read, if it has one. After an error a stream may be polled again, and continues where it
-    /// has stopped; any other read has ended.
+    /// Takes the next output of a read, if it has one. After an error a stream may be polled again, and continues where
+    /// it has stopped; any other read has ended.
     pub fn take_read(&mut self, id: ReadId) -> Result<Option<Output>, ReadError> {
         self.reads.take(id)
     }
 
-    /// Has `waker` woken once, when the read becomes ready or at once if it is. It runs within a call of this link, which
-    /// it must not use.
+    /// Has `waker` woken once, when the read becomes ready or at once if it is. It runs within a call of this link,
+    /// which it must not use.
     pub fn set_waker(&mut self, id: ReadId, waker: Waker) {
         if self.is_read_ready(id) { waker.wake() } else { _ = self.reads.wakers.insert(id, waker) }
     }

@@ -33,7 +33,8 @@ struct Barrier {
     symbol: [u8; 16],
     /// The number of the connection on which it was last sent, and the time.
     sent: Option<(u64, i64)>,
-    /// True once an older node has refused the logon, which it also does after a commit. Its next heartbeat has the seq.
+    /// True once an older node has refused the logon, which it also does after a commit. Its next heartbeat has the
+    /// seq.
     is_confirmed: bool,
     result: Option<Result<NodeState, RefusalReason>>,
 }

@@ -7,8 +7,8 @@ use sequencer::event_log::session_commands::bus_commands;
 use std::borrow::Cow;
 use std::ops::Range;
 
-/// A position in the log. After a restore, or a crash of a `relaxed` node, the same seqs belong to other commands, which
-/// have a later epoch or time. A recorder thus notices a position that is not on its history.
+/// A position in the log. After a restore, or a crash of a `relaxed` node, the same seqs belong to other commands,
+/// which have a later epoch or time. A recorder thus notices a position that is not on its history.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Position {
     /// The journal's id; zeros if it is unknown.

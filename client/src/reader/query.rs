@@ -38,7 +38,8 @@ pub(crate) struct Query {
     variants: Vec<Variant>,
     /// The seq that the response must reflect, or 0.
     pub seq: u64,
-    /// False while an older recorder, which waits only for the end of its own journal, has not shown that this is enough.
+    /// False while an older recorder, which waits only for the end of its own journal, has not shown that this is
+    /// enough.
     is_fresh: bool,
     has_heartbeat: bool,
     response: Response,

@@ -1,9 +1,9 @@
 //! The requests that wait for their replies.
 //!
 //! A node forwards a session's replies over its connection, from an `AwaitReplies` until the logon ends or the node
-//! reports that it has stopped: a *period*. A request that was sent in the current period needs nothing else. Any other,
-//! such as one that was repeated or has seen a failover, is looked up once at a recorder, as of a seq within the period.
-//! Where the venue is too old for this, a stream of the session's replies takes the place of the node.
+//! reports that it has stopped: a *period*. A request that was sent in the current period needs nothing else. Any
+//! other, such as one that was repeated or has seen a failover, is looked up once at a recorder, as of a seq within the
+//! period. Where the venue is too old for this, a stream of the session's replies takes the place of the node.
 
 use super::batch::Message;
 use super::request::Request;

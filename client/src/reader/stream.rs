@@ -1,5 +1,5 @@
-//! The stream of a follower or a subscriber. It tracks the position up to which everything has arrived, and resumes there
-//! on each connection, without gaps or duplicates.
+//! The stream of a follower or a subscriber. It tracks the position up to which everything has arrived, and resumes
+//! there on each connection, without gaps or duplicates.
 
 use super::Output;
 use super::batch::{Batch, Position};
@@ -26,8 +26,8 @@ const SUBSCRIBER_MARK: &[u8] = b"messages";
 const SUBSCRIBER_SCHEMA_VERSION: u16 = 7;
 /// A request must fit one datagram. With longer topics the recorder sends all messages, and the subscriber selects.
 const TOPICS_BYTES_MAX: usize = 896;
-/// The silence after which a follower and a subscriber change to another recorder. They get a heartbeat every second and
-/// every 150 ms. Silence is the only sign of a failed member, because its recorder sends through its media driver.
+/// The silence after which a follower and a subscriber change to another recorder. They get a heartbeat every second
+/// and every 150 ms. Silence is the only sign of a failed member, because its recorder sends through its media driver.
 const FOLLOWER_SILENCE_NS: i64 = 2 * SECOND_NS;
 const SUBSCRIBER_SILENCE_NS: i64 = 600 * MS_NS;
 /// The size from which a stream reads no further until the program has taken a batch, and the same in batches.

@@ -103,12 +103,14 @@ impl Connection for ClientEnd {
         ("aeron:ipc", 1)
     }
 
-    fn end_message(&mut self) {
-        self.0.borrow_mut().up.is_open = false;
+    fn push_message(&mut self, message: &[u8]) {
+        let up = &mut self.0.borrow_mut().up;
+        up.messages.push_back(message.into());
+        up.is_open = false;
     }
 
     fn flush(&mut self) -> FlushState {
-        self.end_message();
+        self.0.borrow_mut().up.is_open = false;
         FlushState::Sent
     }
 

@@ -91,7 +91,9 @@ impl Connection for ClientEnd {
         ("aeron:ipc", 1)
     }
 
-    fn end_message(&mut self) {}
+    fn push_message(&mut self, message: &[u8]) {
+        self.0.borrow_mut().requests.push(message.into());
+    }
 
     fn flush(&mut self) -> FlushState {
         FlushState::Sent

@@ -125,6 +125,11 @@ impl Outbox {
         self.frames.end_message();
     }
 
+    /// Queues an Aeron message of its own, without padding.
+    pub fn push_message(&mut self, message: &[u8]) {
+        self.frames.push_message(message);
+    }
+
     /// Queues one event of a long frame, after everything already queued.
     pub fn push_event(&mut self, frame: &Rc<LongFrame>, event: PendingEvent) {
         self.frames.push_event(frame, event);

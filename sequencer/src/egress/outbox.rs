@@ -81,6 +81,17 @@ impl Outbox {
         }
     }
 
+    /// Queues a message of its own, without padding.
+    pub fn push_message(&mut self, message: &[u8]) {
+        self.end_message();
+        self.queued_bytes += message.len();
+        self.queue.push_back(Queued::Message(Message {
+            bytes: message.into(),
+            length: message.len(),
+            omitted_bytes: 0,
+        }));
+    }
+
     /// Returns the queued bytes, excluding the events of long frames, which all outboxes share.
     #[inline]
     pub fn queued_bytes(&self) -> usize {
@@ -334,6 +345,19 @@ mod tests {
         (0..10).for_each(|_| outbox.push(48, |_| 48));
         outbox.sent();
         assert_eq!(outbox.first().map(<[u8]>::len), Some(MESSAGE_BYTES_MAX));
+    }
+
+    #[test]
+    fn a_message_of_its_own_keeps_its_length_and_its_place() {
+        let mut outbox = Outbox::new(MESSAGE_BYTES_MAX);
+        outbox.push(8, |_| 3);
+        outbox.push_message(b"topic");
+        outbox.push(16, |_| 16);
+        for length in [8, 5, 16] {
+            assert_eq!(outbox.first().map(<[u8]>::len), Some(length));
+            outbox.sent();
+        }
+        assert_eq!(outbox.queued_bytes(), 0);
     }
 
     /// A gateway's logon responses have this pattern.

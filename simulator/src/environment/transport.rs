@@ -108,8 +108,8 @@ impl Connection for SimulatedConnection {
         self.outbox.allows_short_frames = is_allowed;
     }
 
-    fn end_message(&mut self) {
-        self.outbox.end_message();
+    fn push_message(&mut self, message: &[u8]) {
+        self.outbox.push_message(message);
     }
 
     fn flush(&mut self) -> FlushState {

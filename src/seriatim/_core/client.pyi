@@ -1,9 +1,10 @@
 from collections.abc import Sequence
-from typing import Any, Generic, Literal, Self, TypeAlias, TypedDict, TypeVar, final, type_check_only
+from typing import Any, Generic, Literal, Self, TypedDict, TypeVar, final, type_check_only
 
 from numpy.typing import NDArray
 
 from seriatim._core.bus import Selection
+from seriatim._transport.read_values import MessageFields, Position, StreamOutput
 
 __all__ = [
     "Batch",
@@ -21,14 +22,6 @@ __all__ = [
 ]
 
 _T_co = TypeVar("_T_co", covariant=True)
-
-Position: TypeAlias = tuple[bytes, int, int, int, int | None]
-"""The journal's id, the next seq and event index, and the epoch and time of the last command that was read."""
-StreamOutput: TypeAlias = Literal[True] | str | tuple[Position, int, bytes, bytearray, bytearray, bytes, bytes]
-"""True when the stream opens, the reason for a lost connection, or a batch: its end; the first seq and the blocks of
-commands; the rows, terms, attribution and bus commands of events.
-"""
-MessageFields: TypeAlias = tuple[int, int, str, bytes, int, str, int]
 
 @type_check_only
 class Logon(TypedDict):

@@ -15,7 +15,7 @@ from seriatim.errors import Disconnected, NoAnswer, PublishIncomplete, SeriatimE
 from seriatim.schemas import OutcomeKind
 
 if TYPE_CHECKING:
-    from seriatim._core.client import MessageFields
+    from seriatim._transport.read_values import MessageFields
 
 INTERRUPT_GRACE_S = 1.0
 """Time for which an interrupted batch still reads acks, so that its counts are exact unless the node is away."""

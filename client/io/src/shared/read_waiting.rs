@@ -1,7 +1,7 @@
 //! The blocked threads that wait for reads and replies, of which there may be thousands.
 //!
-//! One of them, the poller, waits on the link like any other caller, and reads for all. The others sleep until their own
-//! read is ready or the poller leaves, so a message wakes only the threads that it concerns.
+//! One of them, the poller, waits on the link like any other caller, and reads for all. The others sleep until their
+//! own read is ready or the poller leaves, so a message wakes only the threads that it concerns.
 
 use super::SharedLink;
 use aeron_io::parking::{futex_wait, futex_wake};

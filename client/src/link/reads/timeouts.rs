@@ -1,5 +1,5 @@
-//! Decides when a read has waited for too long, and explains why. Only the program's calls do so, and a stream's outage is
-//! timed from its first call, so that an idle program survives any outage.
+//! Decides when a read has waited for too long, and explains why. Only the program's calls do so, and a stream's outage
+//! is timed from its first call, so that an idle program survives any outage.
 
 use super::{Entry, Stage};
 use crate::error::{Error, Seconds, snake_case};
