@@ -4,7 +4,17 @@ import re
 import struct
 from collections.abc import Iterator
 
-from seriatim.schemas import Challenge, Disconnect, Event, RefusalReason, Refused, SessionClosed, SessionOpened, decode
+from seriatim.schemas import (
+    Challenge,
+    Disconnect,
+    Event,
+    RefusalReason,
+    Refused,
+    Reply,
+    SessionClosed,
+    SessionOpened,
+    decode,
+)
 
 FRAME_ALIGNMENT = 8
 SHORT_FRAME_MARKER = 0x8000
@@ -39,6 +49,7 @@ def frame_offsets(response: bytes) -> Iterator[int]:
             offset += frame.encoded_length
             if isinstance(frame, Event):
                 yield offset
+            if isinstance(frame, Event | Reply):
                 offset += frame.body_length
         offset += -offset % FRAME_ALIGNMENT
 

@@ -7,6 +7,7 @@ pub mod recent;
 pub mod refusal;
 pub mod routes;
 
+use crate::client::reply::Reply;
 use crate::egress::envelope::{COPY_BYTES_MAX, EVENT_BYTES_MAX, Envelope};
 use crate::egress::long_frame::{LongFrame, LongFrames, PendingEvent};
 use crate::egress::recent::{RecentEvents, ResendFrom};
@@ -56,6 +57,12 @@ pub trait Outboxes {
     fn push_to_all(&mut self, bytes_max: usize, write: impl Fn(&mut [u8]) -> usize);
     /// Makes the connection's next frame start a new message.
     fn end_message(&mut self, connection: ConnectionId);
+    /// Returns true if the connection has so many unsent bytes that it must get no more replies: see
+    /// [`reply_backlog_bytes_max`](crate::limits::reply_backlog_bytes_max). The default suits outboxes that every flush
+    /// empties.
+    fn is_full_for_replies(&self, _connection: ConnectionId) -> bool {
+        false
+    }
 }
 
 /// A logon whose response has not been sent yet.
@@ -409,6 +416,12 @@ impl<O: Outboxes> crate::sequencer::FrameSink for Egress<O> {
             }
             Applied::Nothing => self.send_unsolicited(envelope, events, copies),
         }
+    }
+
+    fn reply(&mut self, connection: ConnectionId, reply: &Reply) -> bool {
+        let is_full = self.connections.is_full_for_replies(connection);
+        let frame = if is_full { Reply { recipient: reply.recipient, ..Reply::default() } } else { *reply };
+        self.connections.push(connection, frame.encoded_bytes(), |buffer| frame.write(buffer)) && !is_full
     }
 }
 

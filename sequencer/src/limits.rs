@@ -154,6 +154,15 @@ pub const READER_LAG_NS_TARGET: i64 = 40_000_000;
 /// Time without progress after which a reader counts as frozen, and limits nothing.
 pub const READER_FROZEN_NS: i64 = 1_000_000_000;
 
+/// Unsent bytes of a connection at which the node stops forwarding replies to it. Any publisher can name any recipient,
+/// so this bounds the memory that others can make a connection use. It holds replies of 1 KiB for 8,000 callers.
+pub const REPLY_BACKLOG_BYTES_MAX: usize = 8 << 20;
+
+/// Returns that limit for a connection that may be cut off beyond `backlog_bytes`. Half stays free for its events.
+pub fn reply_backlog_bytes_max(backlog_bytes: usize) -> usize {
+    REPLY_BACKLOG_BYTES_MAX.min(backlog_bytes / 2)
+}
+
 /// Frames start at multiples of this.
 pub const FRAME_ALIGNMENT: usize = 8;
 

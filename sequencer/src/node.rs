@@ -14,6 +14,7 @@ pub mod steady_time;
 pub mod streams;
 mod throttles;
 
+use crate::client::reply::Reply;
 use crate::egress::Egress;
 use crate::ingress::intake::{Attached, ConnectionId, INHERITED};
 use crate::limits::{FRAME_ALIGNMENT, INGRESS_MESSAGE_BYTES_MAX, RESUME_TIMEOUT_NS};
@@ -304,6 +305,10 @@ impl<A: ResponseStreams, W: NodeObserver> sequencer::FrameSink for ObservedEgres
         self.throttler.on_executed(&frame.command, events);
         self.observer.executed(frame, applied, events);
         self.egress.applied(frame, applied, events, copies);
+    }
+
+    fn reply(&mut self, connection: ConnectionId, reply: &Reply) -> bool {
+        self.egress.reply(connection, reply)
     }
 
     #[inline]

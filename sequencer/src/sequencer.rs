@@ -11,6 +11,7 @@ mod restore;
 mod stamp;
 mod timers;
 
+use crate::client::reply::Reply;
 use crate::ingress::in_flight::InFlightBytes;
 use crate::ingress::intake::{Attached, Claim, ConnectionId, INHERITED, Intake, Verdict};
 use crate::limits::{SENDER_IN_FLIGHT_BYTES_MAX, SESSION_IDS_PER_GRANT, SESSION_QUOTA, SESSIONS_PER_RELAXED_EPOCH};
@@ -80,6 +81,10 @@ impl CheckedCommand {
 pub trait FrameSink {
     /// Handles an executed frame. It may take `events`; `copies` holds the drop copy subscriptions.
     fn applied(&mut self, frame: &SequencedFrame, applied: Applied, events: &mut Vec<Event>, copies: &DropCopies);
+    /// Handles a reply that `connection` awaits, after its frame. Returns false to end the forwarding to its recipient.
+    fn reply(&mut self, _connection: ConnectionId, _reply: &Reply) -> bool {
+        false
+    }
     /// Handles the end of a block; `replica` has executed its last frame.
     #[inline]
     fn block_executed(&mut self, _replica: &Replica) {}
@@ -306,6 +311,12 @@ impl Sequencer {
         if self.intake.leave(connection, session, epoch) {
             self.stamp_close(session, epoch, SessionEnd::Disconnected);
         }
+    }
+
+    /// Passes a session's replies to [`FrameSink::reply`] from the next frame that is executed, until this logon ends
+    /// or moves. Does nothing unless the logon is attached to `connection`.
+    pub fn await_replies(&mut self, connection: ConnectionId, session: u32, epoch: u32) {
+        self.intake.await_replies(connection, session, epoch);
     }
 
     /// Returns the index and bytes of the block to commit now. With `fsync` that is whatever has accumulated; with

@@ -8,11 +8,11 @@ from typing import Any, TypeVar
 
 from seriatim._transport.response_stream import PROTOCOL_VERSION
 from seriatim._transport.session_claim import Claim
-from seriatim.aeron import Aeron, OfferResult
+from seriatim.aeron import Aeron, FragmentAssembler, OfferResult
 from seriatim.auth.users import NAME_BYTES_MAX
 from seriatim.config import INGRESS_STREAM, IPC
 from seriatim.journal.format.block import crc32c
-from seriatim.schemas import Boolean, Challenge, Command, Connect, Event, Logon, Refused, SessionOpened, decode
+from seriatim.schemas import Boolean, Challenge, Command, Connect, Event, Logon, Refused, Reply, SessionOpened, decode
 from tests.waiting import wait_for
 
 M = TypeVar("M")
@@ -27,6 +27,7 @@ class RawConnection:
         self.publication = aeron.add_exclusive_publication(ingress, INGRESS_STREAM)
         self._egress = aeron.add_subscription(egress, self.stream)
         self.inbox: list[Any] = []
+        self._assembler = FragmentAssembler(lambda data, _: self.inbox.extend(messages(data)))
         self.nonce = b""
         wait_for(lambda: self.publication.is_connected)
 
@@ -68,7 +69,7 @@ class RawConnection:
 
     def poll(self) -> None:
         """Append received messages to the inbox."""
-        self._egress.poll(lambda data, _: self.inbox.extend(messages(data)))
+        self._egress.poll(self._assembler)
 
     def poll_bytes(self) -> list[bytes]:
         """Return the received messages without decoding them."""
@@ -111,6 +112,7 @@ def messages(data: memoryview) -> Iterator[Any]:
             offset += message.body_length
         else:
             yield message
+            offset += message.body_length if isinstance(message, Reply) else 0
         offset += -offset % 8  # frames are aligned
 
 

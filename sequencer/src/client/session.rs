@@ -6,6 +6,7 @@ use super::credit::Credit;
 use super::error::SessionError;
 use super::missed::{LastEvent, Missed};
 use super::pending_commands::PendingCommands;
+use super::reply::Reply;
 use super::response_rows::{closed_row, outcome_row};
 use super::rows::RowSink;
 use super::{CORRELATION_ID_MIN, FrameOutput, Logon};
@@ -21,8 +22,8 @@ use messages::outcome_kind::OutcomeKind;
 use messages::refusal_reason::RefusalReason;
 use messages::session_end::SessionEnd;
 use messages::{
-    ReadBuf, challenge_codec, event_codec, outcome_codec, query_outcome_codec, refused_codec, session_closed_codec,
-    throttle_codec,
+    ReadBuf, challenge_codec, event_codec, outcome_codec, query_outcome_codec, refused_codec, reply_codec,
+    session_closed_codec, throttle_codec,
 };
 use prefetch::{lines_ahead, prefetch};
 use std::collections::BTreeSet;
@@ -318,6 +319,7 @@ impl ClientSession {
                 self.on_throttle(Throttle::read(bytes)?);
                 Some(MESSAGE_HEADER_BYTES + header.block_length as usize)
             }
+            reply_codec::SBE_TEMPLATE_ID => Reply::frame_bytes(bytes),
             challenge_codec::SBE_TEMPLATE_ID => {
                 // A new node has read this connection's stream from its `Connect` on, and does not know this logon.
                 self.error = self.error.or(Some(SessionError::LoggedOff));

@@ -101,6 +101,8 @@ struct Overlay {
     epoch: u32,
     instance: u64,
     connection: ConnectionId,
+    /// True if that connection has asked for the session's replies, in this logon.
+    awaits_replies: bool,
     next_number: u64,
     /// Checksums of the commands that are stamped and not yet executed, oldest first; `None` for a number that a query
     /// has closed.
@@ -250,6 +252,7 @@ impl Intake {
             self.usage.add(holder);
         }
         overlay.principals = claim.principals();
+        overlay.awaits_replies = false;
         overlay.epoch += 1;
         self.by_instance.remove(&(overlay.instance, session));
         self.by_instance.insert((claim.instance, session));
@@ -277,6 +280,7 @@ impl Intake {
         }
         let replaced = std::mem::replace(&mut overlay.connection, connection);
         overlay.principals = claim.principals();
+        overlay.awaits_replies = false;
         overlay.refused = None;
         overlay.others_refused = None;
         self.by_instance.insert((claim.instance, claim.session));
@@ -300,6 +304,21 @@ impl Intake {
         }
         self.attached.transfer(session, connection, 0);
         true
+    }
+
+    /// Notes that a connection wants a session's replies, if this logon is attached to it.
+    pub fn await_replies(&mut self, connection: ConnectionId, session: u32, epoch: u32) {
+        if let Some(overlay) = self.overlays.get_mut(session) {
+            overlay.awaits_replies |= (overlay.connection, overlay.epoch) == (connection, epoch);
+        }
+    }
+
+    /// Calls `forward` with the connection that awaits a session's replies, if any. It awaits no more unless that
+    /// returns true.
+    pub fn forward_reply(&mut self, session: u32, forward: impl FnOnce(ConnectionId) -> bool) {
+        if let Some(overlay) = self.overlays.get_mut(session).filter(|it| it.awaits_replies && it.connection != 0) {
+            overlay.awaits_replies = forward(overlay.connection);
+        }
     }
 
     /// Returns connection, session and epoch of each logon whose connection and principals match.

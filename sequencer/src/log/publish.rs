@@ -78,11 +78,17 @@ impl<'a> Publish<'a> {
         }
         let (topic, rest) = split_data(engine::trailer(body))?;
         let (payload, []) = split_data(rest)? else { return None };
-        let fields = publish_codec::PublishDecoder::default();
-        let fields = fields.wrap(ReadBuf::new(body.get(..ROOT_BYTES)?), MESSAGE_HEADER_BYTES, 0, SBE_SCHEMA_VERSION);
-        let (reply_to, recipient) = (fields.reply_to(), fields.recipient());
+        let (reply_to, recipient) = Self::address(body)?;
         let message = Self { topic: str::from_utf8(topic).ok()?, payload, reply_to, recipient };
         (message.check().is_ok() || message.is_probe()).then_some(message)
+    }
+
+    /// Returns `reply_to` and `recipient` of a body that is known to be a `Publish`.
+    #[inline]
+    pub fn address(body: &[u8]) -> Option<(u64, u32)> {
+        let fields = publish_codec::PublishDecoder::default();
+        let fields = fields.wrap(ReadBuf::new(body.get(..ROOT_BYTES)?), MESSAGE_HEADER_BYTES, 0, SBE_SCHEMA_VERSION);
+        Some((fields.reply_to(), fields.recipient()))
     }
 
     /// Returns true for a probe.

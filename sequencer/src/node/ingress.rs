@@ -20,7 +20,9 @@ use messages::boolean::Boolean;
 use messages::durability::Durability;
 use messages::logon_codec::LogonDecoder;
 use messages::refusal_reason::RefusalReason;
-use messages::{ReadBuf, SBE_SCHEMA_VERSION, command_codec, connect_codec, disconnect_codec, logon_codec};
+use messages::{
+    ReadBuf, SBE_SCHEMA_VERSION, await_replies_codec, command_codec, connect_codec, disconnect_codec, logon_codec,
+};
 
 /// The version of the protocol between client and node, in `Connect`.
 pub const PROTOCOL_VERSION: u16 = 2;
@@ -147,6 +149,7 @@ impl<A: ResponseStreams> Node<A> {
             Some(connect_codec::SBE_TEMPLATE_ID) => self.connect(poll.connection, message),
             Some(logon_codec::SBE_TEMPLATE_ID) => self.log_on(poll, message, observer),
             Some(disconnect_codec::SBE_TEMPLATE_ID) => self.disconnect(poll.connection, message),
+            Some(await_replies_codec::SBE_TEMPLATE_ID) => self.await_replies(poll.connection, message),
             _ => self.counts.bad_frames += 1,
         }
         poll.read_bytes += message.len();
@@ -241,6 +244,18 @@ impl<A: ResponseStreams> Node<A> {
         let fields = disconnect_codec::DisconnectDecoder::default();
         let fields = fields.wrap(ReadBuf::new(message), MESSAGE_HEADER_BYTES, 0, 0);
         self.sequencer.leave(connection, fields.session(), fields.session_epoch());
+    }
+
+    /// Begins to forward a session's replies. It takes effect before the connection's next message is read.
+    #[cold]
+    fn await_replies(&mut self, connection: ConnectionId, message: &[u8]) {
+        let root_end = MESSAGE_HEADER_BYTES + await_replies_codec::SBE_BLOCK_LENGTH as usize;
+        if message.len() < root_end || !has_root_block_end(message, root_end) {
+            return self.bad_frame(connection, FrameError::Short);
+        }
+        let fields = await_replies_codec::AwaitRepliesDecoder::default();
+        let fields = fields.wrap(ReadBuf::new(message), MESSAGE_HEADER_BYTES, 0, 0);
+        self.sequencer.await_replies(connection, fields.session(), fields.session_epoch());
     }
 
     /// Authenticates a logon, authorises it to act for another user if it asks to, and returns its claim.

@@ -1,10 +1,15 @@
 //! Executes released frames and passes their events to the egress.
 
 use super::{FrameSink, Sequencer};
+use crate::client::reply::Reply;
+use crate::ingress::intake::Intake;
 use crate::log::block::BlockError;
 use crate::log::frame::{SequencedFrame, aligned};
+use crate::log::publish::Publish;
 use crate::replica::prefetcher::FramePrefetcher;
 use crate::replica::{Applied, Replica};
+use engine::event::{Administered, Event};
+use messages::publish_codec;
 use prefetch::{lines_ahead, prefetch};
 
 impl Sequencer {
@@ -37,7 +42,7 @@ impl Sequencer {
                     replica.apply_plain(&frame)?;
                     emit(&frame, Applied::Command, replica, egress)
                 }
-                _ => execute_any(rest, replica, egress)?,
+                _ => execute_any(rest, replica, intake, egress)?,
             };
             if session != sender {
                 if sender != 0 {
@@ -62,10 +67,33 @@ impl Sequencer {
 }
 
 #[inline(never)]
-fn execute_any(bytes: &[u8], replica: &mut Replica, egress: &mut impl FrameSink) -> Result<(u32, usize), BlockError> {
+fn execute_any(
+    bytes: &[u8],
+    replica: &mut Replica,
+    intake: &mut Intake,
+    egress: &mut impl FrameSink,
+) -> Result<(u32, usize), BlockError> {
     let frame = SequencedFrame::read(bytes).map_err(|_| BlockError::Frame)?;
     let applied = replica.apply(&frame)?;
-    Ok(emit(&frame, applied, replica, egress))
+    let reply = acknowledged_reply(&frame, replica);
+    let emitted = emit(&frame, applied, replica, egress);
+    if let Some(reply) = reply {
+        intake.forward_reply(reply.recipient, |connection| egress.reply(connection, &reply));
+    }
+    Ok(emitted)
+}
+
+/// Returns the reply in the frame that the replica has just executed. A duplicate under a key has no event.
+#[inline]
+fn acknowledged_reply<'a>(frame: &SequencedFrame<'a>, replica: &Replica) -> Option<Reply<'a>> {
+    let (sender, body) = (frame.command.session, frame.command.body);
+    let [Event::Administered(Administered { template: publish_codec::SBE_TEMPLATE_ID, .. }), ..] = replica.events()
+    else {
+        return None;
+    };
+    let (reply_to, recipient) = Publish::address(body).filter(|(_, recipient)| *recipient != 0)?;
+    let user = replica.sessions().get(sender)?.owner;
+    Some(Reply { seq: frame.seq, time_ns: frame.time_ns, reply_to, recipient, sender, user, body })
 }
 
 /// Passes an executed frame to the egress, and returns its session and length.

@@ -29,6 +29,7 @@ mod queries;
 mod random;
 mod recipients;
 mod release;
+mod replies;
 mod runs;
 mod session_commands;
 mod sessions;

@@ -25,7 +25,7 @@ const PUBLISH: Roles = Roles(1 << 4);
 const ALL_BUT_PUBLISH: Roles = Roles(!PUBLISH.0);
 
 /// Encodes any fields, by the byte table of docs/reference/protocol.md.
-fn reply(reply_to: u64, recipient: u32, topic: &[u8], payload: &[u8]) -> Vec<u8> {
+pub fn reply(reply_to: u64, recipient: u32, topic: &[u8], payload: &[u8]) -> Vec<u8> {
     let header = [12, 140, 5301, 7].map(u16::to_le_bytes).concat();
     let data = [topic, payload].map(|data| [&(data.len() as u16).to_le_bytes(), data].concat()).concat();
     [&header[..], &reply_to.to_le_bytes(), &recipient.to_le_bytes(), &data].concat()
@@ -35,7 +35,7 @@ fn message(topic: &[u8], payload: &[u8]) -> Vec<u8> {
     reply(0, 0, topic, payload)
 }
 
-fn keyed(body: &[u8]) -> Vec<u8> {
+pub fn keyed(body: &[u8]) -> Vec<u8> {
     [&body[..ROOT_BYTES], &origin(None, [1; 16], 10 * SECOND_NS), &body[ROOT_BYTES..]].concat()
 }
 

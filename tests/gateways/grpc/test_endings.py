@@ -24,12 +24,16 @@ from seriatim.gateways.settings import address_of
 from seriatim.recorder.follow import follow
 from seriatim.schemas import (
     Accepted,
+    AwaitReplies,
     FollowEnded,
     Instruments,
     InstrumentsRequest,
     Logoff,
+    Publish,
     Refused,
+    Reply,
     SessionClosed,
+    SessionEnd,
     SessionOpened,
     decode,
 )
@@ -73,6 +77,18 @@ def remaining_frames(client: RawCall) -> Counter[type]:
     """Half-close the call, and count the remaining frames by type. The call must end with status OK."""
     client.half_close()
     return Counter(map(type, client.frames))
+
+
+def test_a_forwarded_reply_passes_and_its_payload_is_not_taken_for_a_frame(address: str):
+    with raw_call(address) as client:
+        opened = client.log_on()
+        session, epoch = opened.session, opened.session_epoch
+        payload = SessionClosed(session=session, session_epoch=epoch, end=SessionEnd.LOGOFF).encode()
+        reply = Publish(reply_to=1, recipient=session, topic="echo", payload=payload)
+        client.send(AwaitReplies(session=session, session_epoch=epoch).encode(), *commands(opened, reply, reply))
+        assert client.receive(Reply).body_length == len(reply.encode())
+        counts = remaining_frames(client)
+        assert (counts[Reply], counts[SessionClosed]) == (1, 1)
 
 
 @pytest.mark.parametrize("last", [[], [Logoff()]], ids=["logged on", "logging off"])

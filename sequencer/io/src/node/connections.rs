@@ -24,6 +24,7 @@ use sequencer::egress::envelope::Envelope;
 use sequencer::egress::long_frame::{LongFrame, PendingEvent};
 use sequencer::ingress::credentials::{Credential, CredentialRules, SealedCredentials};
 use sequencer::ingress::intake::ConnectionId;
+use sequencer::limits::reply_backlog_bytes_max;
 use sequencer::node::responses::Connect;
 use sequencer::node::responses::{FlushState, ResponseStreams, greet, redirect};
 use sequencer::session::users::{User, UserName};
@@ -525,5 +526,10 @@ impl Outboxes for Connections {
         if let Some(outbox) = self.outbox(connection) {
             outbox.end_message();
         }
+    }
+
+    fn is_full_for_replies(&self, connection: ConnectionId) -> bool {
+        let Some(Connection { state: State::Open { outbox, .. }, .. }) = self.get(connection) else { return false };
+        outbox.queued_bytes() >= reply_backlog_bytes_max(self.backlog_bytes)
     }
 }
