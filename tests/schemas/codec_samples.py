@@ -114,6 +114,9 @@ SAMPLES: list[Message] = [
     bus.Heartbeat(time=TIME_NS, seq=1_000_001),
     bus.Refused(number=50, expected=44, session=9, reason=bus.RefusalReason.GAP),
     bus.Throttle(order_limit=4_140, reserve_limit=5_164, session=9),
+    bus.AwaitReplies(session=9, session_epoch=2),
+    bus.Reply(seq=1_000_001, time=TIME_NS, reply_to=999_999, recipient=9, session=4, user="desk", body_length=31),
+    bus.RepliesRequest(correlation_id=99, proof=HASH, user="desk", requests=bytes.fromhex("3f420f000000000009000000")),
     bus.Outcome(cl_ord_id=11, order_id=0, events=1, kind=bus.OutcomeKind.REJECTED, reason=bus.RejectReason.BOOK_FULL),
     bus.Disconnect(session=9, session_epoch=2),
     bus.Claim(

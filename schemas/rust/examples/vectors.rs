@@ -80,6 +80,8 @@ mod cluster;
 mod market;
 #[path = "parts/publish.rs"]
 mod publish;
+#[path = "parts/replies.rs"]
+mod replies;
 #[path = "parts/sessions.rs"]
 mod sessions;
 
@@ -220,6 +222,14 @@ fn sessions() -> Vec<Vector> {
             number: 50, expected: 44, session: 9, reason: RefusalReason::Gap,
         }),
         vector!(throttle_codec::Throttle, ThrottleEncoder, ThrottleDecoder, { order_limit: 4_140, reserve_limit: 5_164, session: 9, }),
+        vector!(await_replies_codec::AwaitReplies, AwaitRepliesEncoder, AwaitRepliesDecoder, {
+            session: 9, session_epoch: 2,
+        }),
+        vector!(reply_codec::Reply, ReplyEncoder, ReplyDecoder, {
+            seq: 1_000_001, time: TIME_NS, reply_to: 999_999, recipient: 9, session: 4,
+            user: b"desk\0\0\0\0\0\0\0\0\0\0\0\0", body_length: 31,
+        }),
+        replies::REQUEST,
         vector!(outcome_codec::Outcome, OutcomeEncoder, OutcomeDecoder, {
             cl_ord_id: 11, order_id: 0, events: 1, kind: OutcomeKind::Rejected,
             reason (reason_opt): Some(RejectReason::BookFull as u8),
