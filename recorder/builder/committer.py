@@ -92,6 +92,7 @@ class Committer(Closeable):
                 attribution=attribution,
             )
             entries += self.initial_entries + session_entries(record.next_seq - 1, record.checkpoints)
+            entries += () if record.session_index is None else record.session_index.request_entries()
             entries += self.index_record(data, attribution)
             self.initial_entries = []
             self.uncommitted.append(

@@ -23,7 +23,9 @@ from seriatim.recorder.event_log.layout import (
     CHECKPOINTS,
     CHECKSUMS,
     LATER_KINDS,
+    MESSAGE_CHUNKS,
     RECORDS,
+    REQUESTS,
     SESSIONS,
     STATEMENTS,
     segments,
@@ -101,8 +103,9 @@ def _examine_segment(folder: Path, first_seq: int, row_bytes: int) -> SegmentEnd
             end = SegmentEnd(first_seq, None, header.block, header.next_seq, header.state_hash)
         for key, value in scan_entries(stored, ATTRIBUTIONS, CHECKSUMS):
             (unseal if key < CHECKPOINTS else payload_of)(value)  # raises on a checksum mismatch
-        for _, value in scan_entries(stored, STATEMENTS, LATER_KINDS):
-            payload_of(value)
+        for keys in (MESSAGE_CHUNKS, REQUESTS), (STATEMENTS, LATER_KINDS):
+            for _, value in scan_entries(stored, *keys):
+                payload_of(value)
         stored.check_entries()
         stored.check_allocation()
     return end

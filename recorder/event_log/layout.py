@@ -11,6 +11,9 @@
 
 In a segment, one unnamed LMDB database holds the records and their indexes:
 
+    'm' bucket seq               an anchor that leads to 'p' entries
+    'p' seq stream seq           a chunk of the message index of the commit that begins at the first seq
+    'q' group seq                the requests of a group of seqs to which the record with that first seq has replies
     'r' seq                      a record, by its first seq
     's' session number           first seq of the record in which the session's commands begin with that number
     't' session event            first seq of the record in which the session's events begin with that event number
@@ -25,7 +28,7 @@ In a segment, one unnamed LMDB database holds the records and their indexes:
     '}' seq session event        a chunk of the session index of the commit that begins at that seq
 
 't', 'u' and 'w' exist from logic version 6 on, which introduced event numbers. From logic version 9 on the log has
-format 2, in which 's' and 't' entries are anchors that lead to '}' entries.
+format 2, in which 's' and 't' entries are anchors that lead to '}' entries, and messages are indexed.
 """
 
 import json
@@ -58,6 +61,8 @@ START_PREFIX = "start-"
 
 SEQ = struct.Struct(">Q")
 SEQ_MAX = 2**64 - 1
+BUCKETS, MESSAGE_CHUNKS, REQUESTS = b"m", b"p", b"q"
+REQUEST_GROUP_SEQS = 128
 RECORDS, SESSIONS, EVENTS, EVENTLESS, COMMANDS = b"r", b"s", b"t", b"u", b"w"
 ATTRIBUTIONS, CHECKPOINTS, VENUE_CHECKPOINTS, CHECKSUMS = b"v", b"x", b"y", b"z"
 STATEMENTS, STATEMENT_HEADS, SESSION_CHUNKS, LATER_KINDS = b"{", b"|", b"}", b"~"
@@ -70,6 +75,7 @@ _LOG_FILE_NAME = re.compile(
 )
 _RECORD_KEY = struct.Struct(">cQ")
 _SESSION_KEY = struct.Struct(">cIQ")
+_REQUEST_KEY = struct.Struct(">cQQ")
 _STATEMENT_KEY = struct.Struct(">cQI")
 
 
@@ -83,6 +89,10 @@ def session_key(session: int, number: int) -> bytes:
 
 def event_key(session: int, event: int) -> bytes:
     return _SESSION_KEY.pack(EVENTS, session, event)
+
+
+def request_key(request_seq: int, record_seq: int) -> bytes:
+    return _REQUEST_KEY.pack(REQUESTS, request_seq // REQUEST_GROUP_SEQS, record_seq)
 
 
 def eventless_key(seq: int) -> bytes:
@@ -138,8 +148,8 @@ def number_in(key: bytes) -> int:
 
 
 def is_anchor(key: bytes, value: bytes) -> bool:
-    """True for an 's' or 't' entry of format 2."""
-    return key[:1] in (SESSIONS, EVENTS) and len(value) == SEQ.size + 1
+    """True for an 'm' entry, and an 's' or 't' entry of format 2."""
+    return key[:1] in (BUCKETS, SESSIONS, EVENTS) and len(value) == SEQ.size + 1
 
 
 @dataclass(frozen=True, slots=True)

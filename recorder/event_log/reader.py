@@ -458,7 +458,7 @@ class CommittedLog(EventLog):
 
 def read_with_messages(log: EventLog, seq: int) -> Record | None:
     """Like `EventLog.with_attribution`, with the `commands` of the events too."""
-    return log._completed_at(seq, _with_messages)
+    return log._completed_at(seq, with_messages)
 
 
 def _with_attribution(stored: Entries, record: Record, commands: bytes = b"") -> Record:
@@ -467,7 +467,8 @@ def _with_attribution(stored: Entries, record: Record, commands: bytes = b"") ->
     return record.with_events(Events(record.events.rows, record.events.listings, attribution, commands))
 
 
-def _with_messages(stored: Entries, record: Record) -> Record:
+def with_messages(stored: Entries, record: Record) -> Record:
+    """A segment's record with its attribution and commands. Merged records may be cut short."""
     last_key = commands_key(record.next_seq - 1)
     sealed = stored.entries(commands_key(record.first_seq), last_key, COMMANDS_BATCH_BYTES)
     if sealed and sealed[-1][0] < last_key and stored.entries(sealed[-1][0] + b"\0", last_key, 0):

@@ -19,7 +19,9 @@ from seriatim.recorder.event_log.layout import (
     FIRST_FORMAT,
     FORMAT,
     LATER_KINDS,
+    MESSAGE_CHUNKS,
     RECORDS,
+    REQUESTS,
     SEQ_MAX,
     SESSION_CHUNKS,
     is_anchor,
@@ -62,7 +64,7 @@ def copy_part(source: Path, target: Path, first_seq: int, end_seq: int) -> None:
             (key, value)
             for key, value in scan_entries(stored, b"", LAST_KEY)
             if first_seq <= seq_of_entry(key, value) < end_seq
-            and not (key[:1] == SESSION_CHUNKS or is_anchor(key, value))
+            and not (key[:1] in (MESSAGE_CHUNKS, SESSION_CHUNKS) or is_anchor(key, value))
         )
         index = _session_index(stored, first_seq, end_seq)
         _write(unfinished, 2 * size_bytes, entries, index)
@@ -75,8 +77,9 @@ def copy_part(source: Path, target: Path, first_seq: int, end_seq: int) -> None:
 def _session_index(stored: Entries, first_seq: int, end_seq: int) -> list[Entry]:
     """The chunks and anchors of a part. They cannot be copied, because it may begin or end within a commit."""
     writer, index = IndexWriter(), []
-    for _, commit in groupby(scan_entries(stored, SESSION_CHUNKS, LATER_KINDS), lambda entry: seq_of_entry(*entry)):
-        index += writer.append_part([value for _, value in commit], (first_seq, end_seq))
+    for keys in (MESSAGE_CHUNKS, REQUESTS), (SESSION_CHUNKS, LATER_KINDS):
+        for _, commit in groupby(scan_entries(stored, *keys), lambda entry: seq_of_entry(*entry)):
+            index += writer.append_part(list(commit), (first_seq, end_seq))
     return index
 
 

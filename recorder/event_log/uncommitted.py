@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from seriatim._core.session_index import RecordIndex
 from seriatim.recorder.event_log.entries import Entries, Entry
-from seriatim.recorder.event_log.layout import EVENTS, SEQ, SESSIONS, session_key
+from seriatim.recorder.event_log.layout import EVENTS, SEQ, SEQ_MAX, SESSIONS, session_key
 from seriatim.recorder.event_log.reader import CommittedLog
 
 _PREFIX_BYTES = len(session_key(0, 0)) - SEQ.size
@@ -44,6 +44,11 @@ class UncommittedSegment:
         del self.records[:count]
         self._keys, self._values, self._indexed, self._indexed_by_prefix = [], {}, 0, {}
         return removed
+
+    @property
+    def indexed_from(self) -> int:
+        """The first seq of the records of format 2."""
+        return next((record.first_seq for record in self.records if record.session_index is not None), SEQ_MAX)
 
     def entries(self, first: bytes, last: bytes, bytes_max: int) -> list[Entry]:
         """See `Entries`."""

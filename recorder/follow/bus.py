@@ -81,7 +81,10 @@ class VenueBus:
             if time_ns:
                 with CommittedLog(self._log) as log:
                     seq = seq_near(LogHistory(log), time_ns)
-            source = LogSource(CommittedLog(self._log), seq, index, after, owned=True, with_messages=True)
+            selection = wanted.selection() if wanted.is_selective else None
+            source = LogSource(
+                CommittedLog(self._log), seq, index, after, owned=True, with_messages=True, selection=selection
+            )
         elif self._journal is not None:
             if time_ns:
                 with JournalReader(self._journal) as reader:

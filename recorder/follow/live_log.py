@@ -7,8 +7,10 @@ events then lie in records with other boundaries.
 import bisect
 import time
 
+from seriatim._core.bus import Selection
 from seriatim.recorder.event_log import EventLog, Record
 from seriatim.recorder.event_log.commit_request import CommitRequest
+from seriatim.recorder.event_log.message_index import SelectedMessages
 from seriatim.recorder.event_log.position import LogHistory, Span, span_of
 from seriatim.recorder.event_log.reader import READ_BATCH_BYTES, read_with_messages
 from seriatim.recorder.event_log.tail import decode_tail
@@ -19,12 +21,17 @@ SCAN_INTERVAL_S = 1.0
 
 
 class LiveLog:
-    """The records and the `History` of an event log and its tail, for one reader."""
+    """The records and the `History` of an event log and its tail, for one reader. With a `selection`, the records
+    may lack everything but the selected messages.
+    """
 
-    def __init__(self, files: EventLog, *, attributed: bool, with_messages: bool = False) -> None:
+    def __init__(
+        self, files: EventLog, *, attributed: bool, with_messages: bool = False, selection: Selection | None = None
+    ) -> None:
         self.files, self.ring = files, Ring(files.folder)
         self._stored = LogHistory(files)
         self._attributed, self._with_messages = attributed, with_messages
+        self._selected = None if selection is None else SelectedMessages(files, selection)
         self._scan_at = 0.0
         self._commit_request = CommitRequest(files.folder)
 
@@ -63,6 +70,8 @@ class LiveLog:
         return record
 
     def _read_files(self, seq: int) -> Record | None:
+        if self._selected is not None:
+            return self._selected.read(seq)
         if self._with_messages:
             return read_with_messages(self.files, seq)
         return self.files.with_attribution(seq) if self._attributed else self.files.at(seq)

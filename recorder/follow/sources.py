@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Protocol
 
 from seriatim._common.log import Log
+from seriatim._core.bus import Selection
 from seriatim.engine import EventArray
 from seriatim.errors import PositionGone
 from seriatim.journal import Block, HistoryTruncated, JournalError, JournalReader
@@ -315,12 +316,14 @@ class LogSource:
         owned: bool = False,
         attributed: bool = False,
         with_messages: bool = False,
+        selection: Selection | None = None,
         schema_version: int = SCHEMA.version,
     ) -> None:
         self.next_seq, self.next_index = from_seq, from_index
         self._schema_version = schema_version
         """That of the peer which gets the `messages`."""
-        self._log, self._live = log, LiveLog(log, attributed=attributed, with_messages=with_messages)
+        self._log = log
+        self._live = LiveLog(log, attributed=attributed, with_messages=with_messages, selection=selection)
         self.read_position: LogPosition | None = None
         self._owns_log = owned
         self._position = after or ANY_POSITION

@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from seriatim._core.bus import Selection, excerpt
+from seriatim._core.bus import Selection, excerpt, omit_messages
 from seriatim.engine import EVENT
 from seriatim.errors import FollowRefused
 from seriatim.recorder.event_log import NO_EVENTS, EventLog, Events
@@ -25,16 +25,18 @@ class Subscriber(NamedTuple):
     """True if its user may log on to a session; None while the session is unknown."""
 
     def selection(self) -> Selection | None:
-        """None if it gets all events."""
-        return self.wanted.selection() if self.wanted.is_selective else None
+        """None if it gets all events and all messages."""
+        wanted = self.wanted
+        return wanted.selection() if wanted.is_selective or wanted.topics or wanted.recipient else None
 
 
 class BusSource(LogSource):
     """Records with their bus commands. Raises FollowRefused for the replies to another user's session."""
 
     def __init__(self, log: EventLog, seq: int, index: int, after: LogPosition | None, subscriber: Subscriber) -> None:
-        super().__init__(log, seq, index, after, with_messages=True)
         self._subscriber, self._selection = subscriber, subscriber.selection()
+        only = self._selection if subscriber.wanted.is_selective else None
+        super().__init__(log, seq, index, after, with_messages=True, selection=only)
         self.unknown_session = 0
         """The session whose replies are wanted, while the recorder does not know it."""
 
@@ -47,10 +49,14 @@ class BusSource(LogSource):
         if not is_allowed or (found := self._next_record()) is None:
             return []
         record, events = found
-        rows, commands, senders = excerpt(self._selection, events.rows, events.commands, events.attribution)
-        if self._selection is not None:
-            record = replace(record, state_hash=0)
-            events = Events(np.frombuffer(rows, EVENT), NO_EVENTS.listings, senders)
+        if wanted.is_selective or self._selection is None:
+            rows, commands, senders = excerpt(self._selection, events.rows, events.commands, events.attribution)
+            if wanted.is_selective:
+                record = replace(record, state_hash=0)
+                events = Events(np.frombuffer(rows, EVENT), NO_EVENTS.listings, senders)
+        else:
+            rows, commands = omit_messages(self._selection, events.rows, events.commands)
+            events = Events(np.frombuffer(rows, EVENT), events.listings, events.attribution)
         bytes_max = rows_max * EVENT.itemsize
         return [
             *split_marked(MARK, events.attribution, bytes_max),

@@ -12,7 +12,8 @@ A client may send a query instead of a `FollowRequest`. `EventsRequest`, `Orders
 a session's events, live orders or checkpoint to anyone who may log on to it. `InstrumentsRequest` returns the
 instruments to any user, and `NamedSessionsRequest` the user's own named sessions. `FixSessionsRequest` returns
 the FIX sessions that the user may log on to, `GatewaySessionsRequest` a selection of those and the HTTP sessions,
-and `FundsRequest`, `StatementRequest` and `OwnersRequest` the funds that it may see. A disabled user is refused.
+and `FundsRequest`, `StatementRequest` and `OwnersRequest` the funds that it may see. `RepliesRequest` returns the
+replies to the requests of sessions that the user may log on to. A disabled user is refused.
 """
 
 import contextlib
@@ -44,6 +45,7 @@ from seriatim.recorder.replay.context import RecorderContext
 from seriatim.recorder.replay.funds_source import FundsSource
 from seriatim.recorder.replay.orders_source import OrdersSource
 from seriatim.recorder.replay.owners_source import OwnersSource
+from seriatim.recorder.replay.replies_source import RepliesSource
 from seriatim.recorder.replay.response import Response
 from seriatim.recorder.replay.session import SWEEP_INTERVAL_S, ReplaySession
 from seriatim.recorder.replay.session_source import SessionSource
@@ -69,6 +71,7 @@ from seriatim.schemas import (
     NamedSessionsRequest,
     OrdersRequest,
     OwnersRequest,
+    RepliesRequest,
     Roles,
     StatementRequest,
     decode,
@@ -98,7 +101,10 @@ Query = (
     | StatementRequest
     | GatewaySessionsRequest
     | FundsRequest
+    | RepliesRequest
 )
+REQUESTER_ROLES = Roles.OBSERVE | Roles.PUBLISH | Roles.GATEWAY
+"""A user with one of these may read the replies to its sessions."""
 RESPONSES_MAX_S = 0.25
 """Maximum time per duty cycle for query responses. Up to this limit, their budget equals the time that the rest of the
 cycle took. With fixed time slices a busy recorder would starve the responses, and so delay logons.
@@ -360,6 +366,10 @@ class ReplayService(Closeable):
     def _response(self, request: Query, seq: int, trailer: bytes) -> Response:
         replica = self._replica
         barrier = ReadBarrier(self._journal_end, replica, self._may_be_stale, seq)
+        if isinstance(request, RepliesRequest):
+            name = request.user or ""
+            may_log_on = partial(replica.may_log_on, name, is_gateway=self._is_gateway(name))
+            return RepliesSource(self._event_log, self._context.committer.collect, barrier, request, may_log_on)
         if isinstance(request, OwnersRequest):
             return OwnersSource(replica, barrier, request, self._roles[request.user or ""])
         if isinstance(request, StatementRequest):
@@ -461,6 +471,9 @@ class ReplayService(Closeable):
         elif isinstance(request, FollowRequest) and not _may_follow(follower, roles_by_key[follower.key]):
             self._throttled_log.warning("a follower was refused: it lacks the role `observe`", user=request.user)
             follower.end(FollowEnd.NOT_ALLOWED)
+        elif isinstance(request, RepliesRequest) and not roles_by_key[follower.key] & REQUESTER_ROLES:
+            self._throttled_log.warning("a follower was refused: it lacks the role `publish`", user=request.user)
+            follower.end(FollowEnd.NOT_ALLOWED)
         elif not self._has_slot_for(request.user or ""):
             follower.end(FollowEnd.TOO_MANY)
         else:
@@ -502,7 +515,7 @@ class ReplayService(Closeable):
 def _may_follow(follower: ReplaySession, roles: Roles) -> bool:
     """A user who can send requests may follow the replies. `BusSource` checks whose session they are for."""
     is_requester = follower.subscriber is not None and follower.subscriber.wanted.is_for_replies
-    return bool(roles & (Roles.OBSERVE | Roles.PUBLISH | Roles.GATEWAY if is_requester else Roles.OBSERVE))
+    return bool(roles & (REQUESTER_ROLES if is_requester else Roles.OBSERVE))
 
 
 def _end_if_disabled(follower: ReplaySession, is_disabled: Callable[[str], bool]) -> None:

@@ -63,6 +63,8 @@ class Subscription(NamedTuple):
     wants_commands: bool
     selection: Selection | None
     schema_version: int = SCHEMA.version
+    is_selective: bool = False
+    """True for only the selected messages; False for the events too."""
 
 
 class ReplaySession:
@@ -138,8 +140,8 @@ class ReplaySession:
 
     @property
     def is_selective(self) -> bool:
-        """True if the follower gets only the messages that it has selected."""
-        return self.subscriber is not None and self.subscriber.wanted.is_selective
+        """True if the follower gets no other messages than those that it has selected."""
+        return self.subscriber is not None and self.subscriber.selection() is not None
 
     @property
     def is_responding(self) -> bool:
@@ -248,7 +250,10 @@ class ReplaySession:
                 self._schema_version,
             )
         else:
-            wanted = Subscription(native_name(self.user), has_key, True, True, True, self.subscriber.selection())
+            selection, is_selective = self.subscriber.selection(), self.subscriber.wanted.is_selective
+            wanted = Subscription(
+                native_name(self.user), has_key, True, True, True, selection, is_selective=is_selective
+            )
         with context.follower.paused():
             state, deadline = context.replica.release().state(), time.monotonic() + TIME_SLICE_S
             context.committer.collect()

@@ -72,3 +72,13 @@ pub fn unpadded(name: &[u8]) -> Cow<'_, str> {
     let text = String::from_utf8_lossy(&name[..name.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1)]);
     if text.contains('\0') { text.replace('\0', "\u{fffd}").into() } else { text }
 }
+
+/// Reverses [`owner_label`] for a user.
+pub fn user_of_label(label: &str) -> UserName {
+    let name = match label {
+        "operator" => "",
+        "user operator" => "operator",
+        other => other,
+    };
+    std::array::from_fn(|index| name.as_bytes().get(index).copied().unwrap_or(0))
+}

@@ -18,19 +18,14 @@ import pytest
 from seriatim import schemas
 from seriatim._core.follower import EventOutput
 from seriatim._core.ledger import Ledger
-from seriatim._transport.recorder_connection import RecorderConnection, signed_request
-from seriatim._transport.recorder_query import SEQ_MARK, SEQ_TRAILER
-from seriatim.auth._follow_proof import NO_CLUSTER
 from seriatim.auth.users import User
 from seriatim.client._named_sessions import checksum_of
-from seriatim.config import IPC
 from seriatim.engine import NewOrder, Side
 from seriatim.journal import Block, JournalReader
 from seriatim.recorder import Recorder
 from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.event_log.layout import segments
 from seriatim.recorder.event_log.position import LogPosition, check_position
-from seriatim.recorder.follow.bus_request import BusRequest
 from seriatim.recorder.follow.sources import JournalSource, LogSource
 from seriatim.recorder.replay.response import Response
 from seriatim.recorder.replay.service import ReplayService
@@ -38,8 +33,7 @@ from seriatim.recorder.replay.session import ReplaySession
 from seriatim.schemas import Boolean, FollowContent, FollowEnd, Roles
 from seriatim.sequencer.replica import NativeReplica
 from tests.dataset.written_venue import OPERATOR
-from tests.recorder.tail_venue import TailVenue
-from tests.waiting import wait_for
+from tests.recorder.raw_recorder import Peer, ServedVenue, following, reflecting, selecting
 
 pytestmark = pytest.mark.system
 
@@ -51,53 +45,7 @@ LOCKED = NativeReplica, Ledger, EventOutput
 """The native objects whose locks the execution of blocks needs."""
 
 
-def template_of(message: bytes | memoryview) -> int:
-    return int.from_bytes(message[2:4], "little")
-
-
-class Peer:
-    """A connection that sends one request, and keeps all responses but the heartbeats."""
-
-    def __init__(self, venue: "Venue", request: Callable[..., Any], trailer: bytes, user: str) -> None:
-        self.received: list[bytes] = []
-        self.heartbeats = 0
-        self.connection = RecorderConnection(venue.config.aeron_dir, IPC, None, self._on_message, None)
-
-        def make(correlation_id: int, proof: bytes) -> Any:
-            return request(correlation_id=correlation_id, proof=proof, user=user)
-
-        key = ALICE.key if user else venue.config.key
-        self.steps = self.connection.sending(lambda *ids: signed_request(key, make, *ids) + trailer)
-
-    def _on_message(self, data: memoryview) -> None:
-        if template_of(data) == schemas.FollowPosition.TEMPLATE_ID:
-            self.heartbeats += 1
-        else:
-            self.received.append(bytes(data))
-
-    @property
-    def end(self) -> FollowEnd | None:
-        ends = [data for data in self.received if template_of(data) == schemas.FollowEnded.TEMPLATE_ID]
-        return schemas.decode(ends[0]).reason if ends else None
-
-
-class Venue(TailVenue):
-    """A journal that the test writes, and a recorder whose duty cycles it runs."""
-
-    running: Recorder
-    stack: ExitStack
-
-    def ask(self, request: Callable[..., Any], trailer: bytes = b"", *, user: str = "") -> Peer:
-        """Send a request, and run the recorder until it has accepted it."""
-        peer = Peer(self, request, trailer, user)
-        self.stack.callback(peer.connection.close)
-        wait_for(lambda: [self.running.do_work(), next(peer.steps, None) is None][1])
-        self.serve(peer, lambda: peer.heartbeats or peer.received or self.running._is_stale)
-        return peer
-
-    def serve(self, peer: Peer, condition: Callable[[], Any]) -> None:
-        wait_for(lambda: [self.running.do_work(), peer.connection.poll(), condition()][2])
-
+class Venue(ServedVenue):
     def pass_blocks(self) -> None:
         self.trade(BLOCKS, self.running)
 
@@ -146,18 +94,13 @@ def assert_waiting_is_free(venue: Venue, *peers: Peer) -> None:
     assert calls.keys() <= {"cycles", "take_wakeups", "state"}, calls
     assert calls["state"] <= calls["cycles"], "all sessions share one read of the position"
     for peer in peers:
-        peer.connection.poll()
+        peer.poll()
         assert not peer.received
 
 
 def events(session: int, first: int, epoch: int = 0, last: int = 1) -> Callable[..., Any]:
     fields = {"from_event": first, "to_event": last, "epoch": epoch, "commands": Boolean.FALSE}
     return partial(schemas.EventsRequest, session=session, **fields)
-
-
-def following(content: FollowContent, seq: int, epoch: int = 0, time_ns: int | None = None) -> Callable[..., Any]:
-    fields = {"from_seq": seq, "from_index": 0, "epoch": epoch, "time": time_ns, "cluster": NO_CLUSTER}
-    return partial(schemas.FollowRequest, content=content, **fields)
 
 
 def test_queries_for_a_session_wait_for_its_event_or_its_logon(venue: Venue):
@@ -185,9 +128,10 @@ def test_queries_wait_for_the_seq_that_they_must_reflect(venue: Venue):
     owner = {"on_behalf_of": "", "tenant": ""}
     subject = schemas.OwnersSubject.CUSTOMERS
     peers = [
-        venue.ask(request, SEQ_TRAILER.pack(SEQ_MARK, venue.seq + BLOCKS + 1))
+        venue.ask(request, reflecting(venue.seq + BLOCKS + 1))
         for request in (
             schemas.InstrumentsRequest,
+            partial(schemas.RepliesRequest, requests=b""),
             partial(schemas.OrdersRequest, session=QUIET, last_event=0, epoch=0),
             partial(schemas.FundsRequest, session=0, all_owners=Boolean.FALSE, **owner),
             partial(schemas.StatementRequest, from_seq=0, from_index=0, entries_max=1, **owner),
@@ -205,7 +149,7 @@ def test_followers_wait_for_a_start_that_lies_in_the_future(venue: Venue):
     peers = [
         venue.ask(following(FollowContent.EVENTS, start)),
         venue.ask(following(FollowContent.EVENTS, start, epoch=2)),
-        venue.ask(following(FollowContent.EVENTS, start), BusRequest(True, (), QUIET).encode()),
+        venue.ask(following(FollowContent.EVENTS, start), selecting(recipient=QUIET)),
         commands := venue.ask(following(FollowContent.ORDER, start, epoch=2)),
     ]
     assert_waiting_is_free(venue, *peers)
@@ -247,7 +191,7 @@ def test_a_lagging_recorder_reads_nothing_for_a_caller_that_awaits_a_reply(
     monkeypatch.setattr(venue.running, "_record_blocks", record_and_lag)
     sessions = QUIET, OPERATOR
     request = following(FollowContent.EVENTS, venue.seq)
-    peers = [venue.ask(request, BusRequest(True, (), session).encode()) for session in sessions]
+    peers = [venue.ask(request, selecting(recipient=session)) for session in sessions]
     assert_waiting_is_free(venue)
     for session in reversed(sessions):
         reply = schemas.Publish(reply_to=1, recipient=session, topic="echo", payload=b"reply to %d" % session)
@@ -266,7 +210,7 @@ def test_a_watch_is_held_until_the_next_command_or_its_deadline(venue: Venue, mo
     monkeypatch.setattr("seriatim.recorder.replay.table_source.RECORDER_HOLD_S", 0.05)
     expiring = venue.ask(watch)
     venue.serve(expiring, lambda: expiring.end is FollowEnd.COMPLETE)
-    held.connection.poll()
+    held.poll()
     assert not held.received
     venue.trade(1)
     venue.serve(held, lambda: held.end is FollowEnd.COMPLETE)

@@ -14,6 +14,8 @@ use std::ops::Range;
 /// A key and its value.
 pub type Entry = (Vec<u8>, Vec<u8>);
 
+const MESSAGE_CHUNKS: u8 = b'p';
+const BY_REQUEST: u8 = b'q';
 const RECORD: u8 = b'r';
 const CHECKSUMS: u8 = b'z';
 const STATEMENTS: u8 = b'{';
@@ -169,8 +171,9 @@ fn subject(key: &[u8], value: &[u8]) -> Option<([u8; SEQ_BYTES], u32)> {
         (RECORD | b'u' | b'v' | b'w' | b'y' | STATEMENT_HEADS, 8)
         | (CHECKSUMS, 9)
         | (STATEMENTS, 12)
-        | (SESSION_CHUNKS, 20) => Some((*rest.first_chunk()?, 0)),
-        (b's' | b't' | b'x', 12) => Some((*value.first_chunk()?, u32::from_be_bytes(*rest.first_chunk()?))),
+        | (SESSION_CHUNKS | MESSAGE_CHUNKS, 20) => Some((*rest.first_chunk()?, 0)),
+        (BY_REQUEST, 16) => Some((*value.first_chunk()?, 0)),
+        (b'm' | b's' | b't' | b'x', 12) => Some((*value.first_chunk()?, u32::from_be_bytes(*rest.first_chunk()?))),
         _ => None,
     }
 }

@@ -3,20 +3,20 @@
 use super::buffer::{Buffer, slice_bytes};
 use super::error::exception;
 use super::follower::excerpt::Excerpt;
-use engine::event::RejectReason;
 use engine::logic::LOGIC_VERSION;
 use engine::rows::EventRow;
-use messages::{origin_codec, publish_codec, rejected_codec};
+use messages::origin_codec;
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyList, PyString, PyTuple, PyType};
-use recorder::attribution::session_owners;
+use recorder::attribution::{session_owners, user_of_label};
+use sequencer::client::reply::Reply;
 use sequencer::event_log::selection::Selection;
 use sequencer::event_log::session_commands::{BusCommand, bus_commands};
-use sequencer::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader};
+use sequencer::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader, aligned};
 use sequencer::log::origin::Origin;
 use sequencer::log::publish::{InvalidMessage, Publish, RESEND_REASONS, check_topic};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub fn invalid_message(error: InvalidMessage) -> PyErr {
     PyValueError::new_err(error.to_string())
@@ -36,10 +36,10 @@ fn with_origin<'py>(py: Python<'py>, body: &[u8], origin: &[u8]) -> PyResult<Bou
     })
 }
 
-/// Returns the reason for which a message was rejected, if it was.
-fn message_reject(BusCommand { row, .. }: &BusCommand) -> Option<RejectReason> {
-    let is_rejected = u16::from(row.kind) == rejected_codec::SBE_TEMPLATE_ID;
-    (is_rejected && row.template == publish_codec::SBE_TEMPLATE_ID).then(|| row.reason.into())
+fn padded(reply: &Reply) -> Vec<u8> {
+    let mut frame = vec![0; aligned(reply.encoded_bytes())];
+    reply.write(&mut frame);
+    frame
 }
 
 #[pyclass(frozen, name = "Selection", module = "seriatim._core.bus")]
@@ -83,6 +83,8 @@ pub mod bus {
     #[pymodule_export]
     use super::SelectionHandle;
     #[pymodule_export]
+    const LOOKUPS_MAX: usize = sequencer::client::reply::LOOKUPS_MAX;
+    #[pymodule_export]
     const PAYLOAD_BYTES_MAX: usize = sequencer::limits::PAYLOAD_BYTES_MAX;
     #[pymodule_export]
     const RESEND_REASONS: (u8, u8) = {
@@ -122,6 +124,42 @@ pub mod bus {
     }
 
     #[pyfunction]
+    fn omit_messages<'py>(
+        py: Python<'py>,
+        selection: &SelectionHandle,
+        rows: Buffer<'_, EventRow>,
+        commands: &[u8],
+    ) -> [Bound<'py, PyBytes>; 2] {
+        let mut excerpt = Excerpt::default();
+        excerpt.fill_with_events(&selection.0, &rows, commands);
+        [slice_bytes(&excerpt.rows), &excerpt.commands].map(|part| PyBytes::new(py, part))
+    }
+
+    #[pyfunction]
+    fn first_replies(
+        mut requests: BTreeSet<(u64, u32)>,
+        rows: Buffer<'_, EventRow>,
+        commands: &[u8],
+        attribution: &[u8],
+    ) -> PyResult<BTreeMap<(u64, u32), Vec<u8>>> {
+        let (owners, mut frames) = (session_owners(attribution).ok_or_else(missing_sender)?, BTreeMap::new());
+        for command @ BusCommand { row, sender, body, .. } in bus_commands(commands, &rows) {
+            let Some(Publish { reply_to, recipient, .. }) = command.acknowledged_message() else { continue };
+            if (1..row.seq).contains(&reply_to) && requests.remove(&(reply_to, recipient)) {
+                let user = user_of_label(owners.get(&sender).ok_or_else(missing_sender)?.0);
+                let reply = Reply { seq: row.seq, time_ns: row.time_ns, reply_to, recipient, sender, user, body };
+                frames.insert((reply_to, recipient), padded(&reply));
+            }
+        }
+        Ok(frames)
+    }
+
+    #[pyfunction]
+    fn truncated_reply(reply_to: u64, recipient: u32) -> Vec<u8> {
+        padded(&Reply { reply_to, recipient, ..Reply::default() })
+    }
+
+    #[pyfunction]
     fn find_sessions(attribution: &[u8], name: &str) -> PyResult<Vec<(String, u32)>> {
         let owners = session_owners(attribution).ok_or_else(missing_sender)?;
         let named = owners.into_iter().filter(|(_, (_, session_name))| *session_name == name);
@@ -141,7 +179,7 @@ pub mod bus {
     #[pyfunction]
     fn message_rejects(rows: Buffer<'_, EventRow>, commands: &[u8], session: u32) -> Vec<u8> {
         let own = bus_commands(commands, &rows).filter(|command| command.sender == session);
-        own.filter_map(|command| message_reject(&command)).map(u8::from).collect()
+        own.filter_map(|command| command.message_reject()).map(u8::from).collect()
     }
 
     type LoggedOutputs<'py> = (Vec<u64>, Vec<u64>, Vec<Bound<'py, PyBytes>>);
@@ -154,7 +192,7 @@ pub mod bus {
         session: u32,
     ) -> PyResult<LoggedOutputs<'py>> {
         let is_resent =
-            |command: &BusCommand| message_reject(command).is_some_and(|it| super::RESEND_REASONS.contains(&it));
+            |command: &BusCommand| command.message_reject().is_some_and(|it| super::RESEND_REASONS.contains(&it));
         let own = bus_commands(commands, &rows).filter(|command| command.sender == session && !is_resent(command));
         let outputs = own.filter_map(|BusCommand { row, body, .. }| {
             let number = Origin::of(body, LOGIC_VERSION).ok()??.next_in? - 1;

@@ -1,6 +1,7 @@
 //! `seriatim._core.session_index`: writes and reads the event log's session index.
 
 use super::buffer::{Buffer, row_bytes, rows_of, slice_bytes};
+use super::bus::SelectionHandle;
 use super::journal::file_call;
 use super::pages::DerivedSegmentHandle;
 use engine::rows::EventRow;
@@ -8,7 +9,7 @@ use journal_io::derived::DerivedSegment;
 use pyo3::prelude::*;
 use pyo3::types::PyByteArray;
 use recorder::ledger::Record;
-use recorder::session_index::{Anchor, Entry, IndexWriter, RecordIndex, Segment};
+use recorder::session_index::{Anchor, Entry, IndexWriter, MessagePlan, RecordIndex, Segment};
 use sequencer::event_log::session_events::{IndirectResponse, session_events};
 use std::io;
 use std::ops::Range;
@@ -46,6 +47,10 @@ impl RecordIndexHandle {
     fn record_entry(&self, key: &[u8]) -> Option<Entry> {
         self.0.record_entry(key)
     }
+
+    fn request_entries(&self) -> Vec<Entry> {
+        self.0.request_entries().to_vec()
+    }
 }
 
 #[pyclass(name = "IndexWriter", module = "seriatim._core.session_index")]
@@ -62,7 +67,7 @@ impl IndexWriterHandle {
         file_call(py, || Ok(self.0.append(&Vec::from_iter(records.iter().map(|record| &*record.get().0)))))
     }
 
-    fn append_part(&mut self, py: Python<'_>, chunks: Vec<Vec<u8>>, seqs: (u64, u64)) -> PyResult<Vec<Entry>> {
+    fn append_part(&mut self, py: Python<'_>, chunks: Vec<Entry>, seqs: (u64, u64)) -> PyResult<Vec<Entry>> {
         file_call(py, || self.0.append_part(&chunks, seqs.0..seqs.1).map_err(io::Error::other))
     }
 }
@@ -74,8 +79,49 @@ impl Segment for Stored<'_> {
         Ok(self.0.entries(first, last, 0).map_err(|error| error.to_string())?.pop())
     }
 
+    fn last(&self, first: &[u8], last: &[u8]) -> Result<Option<Entry>, String> {
+        self.0.last(first, last).map_err(|error| error.to_string())
+    }
+
     fn read_parts(&self, key: &[u8], offset: usize, parts: &[Range<usize>], out: &mut Vec<u8>) -> Result<(), String> {
         self.0.read_parts(key, offset, parts, out).map_err(|error| error.to_string())
+    }
+}
+
+#[pyclass(name = "MessagePlan", module = "seriatim._core.session_index")]
+pub struct MessagePlanHandle(MessagePlan);
+
+/// The fields of a `PlannedRows`.
+type Planned<'py> = (u32, Vec<u64>, Bound<'py, PyByteArray>, Vec<u8>);
+
+#[pymethods]
+impl MessagePlanHandle {
+    #[staticmethod]
+    fn of(
+        py: Python<'_>,
+        segment: &DerivedSegmentHandle,
+        selection: &SelectionHandle,
+        seqs: (u64, u64),
+    ) -> PyResult<Option<Self>> {
+        let plan = segment.read(py, |segment| {
+            MessagePlan::new(&Stored(segment), &selection.0, seqs.0..seqs.1).map_err(io::Error::other)
+        })?;
+        Ok(plan.map(Self))
+    }
+
+    #[getter]
+    fn end_seq(&self) -> u64 {
+        self.0.end_seq
+    }
+
+    fn read<'py>(
+        &mut self,
+        py: Python<'py>,
+        segment: &DerivedSegmentHandle,
+        bytes_max: usize,
+    ) -> PyResult<Option<Planned<'py>>> {
+        let found = segment.read(py, |segment| self.0.read(&Stored(segment), bytes_max).map_err(io::Error::other))?;
+        Ok(found.map(|found| (found.epoch, found.records, PyByteArray::new(py, &found.rows), found.commands)))
     }
 }
 
@@ -87,7 +133,7 @@ pub mod session_index {
     use super::*;
 
     #[pymodule_export]
-    use super::{IndexWriterHandle, RecordIndexHandle};
+    use super::{IndexWriterHandle, MessagePlanHandle, RecordIndexHandle};
 
     #[pyfunction]
     fn read_events<'py>(

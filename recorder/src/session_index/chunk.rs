@@ -1,7 +1,7 @@
 //! Chunks: the stored form of a commit's runs.
 
 use super::run::Run;
-use super::{CHUNKS, Entry, Result};
+use super::{Entry, Result};
 use crate::encoding::{Decoder, Encoder};
 use std::ops::Range;
 
@@ -15,12 +15,12 @@ type Bound = (u32, u64);
 pub const END: Bound = (u32::MAX, u64::MAX);
 
 /// Returns the key of the chunk that ends with this event, in the commit that begins at `seq`.
-pub fn key(seq: u64, (session, event): Bound) -> Vec<u8> {
-    [&[CHUNKS][..], &seq.to_be_bytes(), &session.to_be_bytes(), &event.to_be_bytes()].concat()
+pub fn key(kind: u8, seq: u64, (session, event): Bound) -> Vec<u8> {
+    [&[kind][..], &seq.to_be_bytes(), &session.to_be_bytes(), &event.to_be_bytes()].concat()
 }
 
 /// Appends the chunks of the commit of `seqs`. Its `runs` are sorted by session and record.
-pub fn encode(seqs: &Range<u64>, runs: &[&Run], entries: &mut Vec<Entry>) {
+pub fn encode(kind: u8, seqs: &Range<u64>, runs: &[&Run], entries: &mut Vec<Entry>) {
     let mut runs = runs.iter().peekable();
     loop {
         let (mut value, mut previous) = (Vec::with_capacity(2 * CHUNK_BYTES), Run::default());
@@ -40,9 +40,9 @@ pub fn encode(seqs: &Range<u64>, runs: &[&Run], entries: &mut Vec<Entry>) {
         let crc = crc::of_body(&value[CRC.end..]);
         value[CRC].copy_from_slice(&crc.to_le_bytes());
         if runs.peek().is_none() {
-            return entries.push((key(seqs.start, END), value));
+            return entries.push((key(kind, seqs.start, END), value));
         }
-        entries.push((key(seqs.start, (previous.session, previous.next_event - 1)), value));
+        entries.push((key(kind, seqs.start, (previous.session, previous.next_event - 1)), value));
     }
 }
 
@@ -100,5 +100,5 @@ impl<'a> Iterator for Chunk<'a> {
 }
 
 pub fn damaged() -> String {
-    String::from("a chunk of the session index is missing, or does not match its checksum")
+    String::from("a chunk of the index is missing, or does not match its checksum")
 }

@@ -2,7 +2,7 @@
 
 use super::chunk::{self, Chunk};
 use super::run::{Positions, ROW_BYTES, Run, add_to_checksum};
-use super::{COMMANDS, Entry, RECORDS, Result};
+use super::{COMMANDS, Entry, RECORDS, Result, SESSION_CHUNKS};
 use messages::{event_record_codec, message_header_codec};
 use std::ops::Range;
 
@@ -15,6 +15,9 @@ const COMMANDS_OFFSET: usize = size_of::<u32>();
 pub trait Segment {
     /// Returns the first entry from `first` to `last` inclusive.
     fn first(&self, first: &[u8], last: &[u8]) -> Result<Option<Entry>>;
+
+    /// Returns the last entry of that range.
+    fn last(&self, first: &[u8], last: &[u8]) -> Result<Option<Entry>>;
 
     /// Appends ascending parts of a value to `out`, without verifying them. They count from `offset`.
     fn read_parts(&self, key: &[u8], offset: usize, parts: &[Range<usize>], out: &mut Vec<u8>) -> Result<()>;
@@ -39,37 +42,50 @@ impl SessionRows {
     fn append(&mut self, segment: &impl Segment, run: &Run, positions: &Positions) -> Result<()> {
         let first_row = self.rows.len() / ROW_BYTES;
         self.indirect.extend(positions.indirect.iter().map(|(row, number)| (first_row + row, *number)));
-        let mut checksum = 0;
-        let mut read = |kind, offset, parts: &[Range<usize>], out: &mut Vec<u8>| {
-            let mut start = out.len();
-            segment.read_parts(&[&[kind][..], &run.record_seq.to_be_bytes()].concat(), offset, parts, out)?;
-            for part in parts {
-                checksum = add_to_checksum(checksum, &out[start..][..part.len()]);
-                start += part.len();
-            }
-            Result::Ok(())
-        };
-        read(RECORDS, ROWS_OFFSET, &positions.rows, &mut self.rows)?;
-        if !positions.commands.is_empty() {
-            read(COMMANDS, COMMANDS_OFFSET, &positions.commands, &mut self.commands)?;
-        }
         self.events.end = run.next_event;
-        let damage = || format!("the record of seq {} does not match its checksum", run.record_seq);
-        (checksum == positions.checksum).then_some(()).ok_or_else(damage)
+        read_positions(segment, run.record_seq, positions, &mut self.rows, &mut self.commands)
     }
+}
+
+/// Appends and verifies the rows and commands at these positions of a record.
+pub(super) fn read_positions(
+    segment: &impl Segment,
+    record_seq: u64,
+    positions: &Positions,
+    rows: &mut Vec<u8>,
+    commands: &mut Vec<u8>,
+) -> Result<()> {
+    let mut checksum = 0;
+    let mut read = |kind, offset, parts: &[Range<usize>], out: &mut Vec<u8>| {
+        let mut start = out.len();
+        segment.read_parts(&[&[kind][..], &record_seq.to_be_bytes()].concat(), offset, parts, out)?;
+        for part in parts {
+            checksum = add_to_checksum(checksum, &out[start..][..part.len()]);
+            start += part.len();
+        }
+        Result::Ok(())
+    };
+    read(RECORDS, ROWS_OFFSET, &positions.rows, rows)?;
+    if !positions.commands.is_empty() {
+        read(COMMANDS, COMMANDS_OFFSET, &positions.commands, commands)?;
+    }
+    let damage = || format!("the record of seq {record_seq} does not match its checksum");
+    (checksum == positions.checksum).then_some(()).ok_or_else(damage)
 }
 
 /// A session's window of commits.
 pub struct Anchor {
+    /// The kind of the chunks that it leads to.
+    pub(super) kind: u8,
     session: u32,
-    first_seq: u64,
+    pub(super) first_seq: u64,
     commits: u8,
 }
 
 impl Anchor {
     /// Decodes the value of an anchor's entry.
     pub fn new(session: u32, [seq @ .., commits]: [u8; 9]) -> Self {
-        Self { session, first_seq: u64::from_be_bytes(seq), commits }
+        Self { kind: SESSION_CHUNKS, session, first_seq: u64::from_be_bytes(seq), commits }
     }
 
     /// Reads the run with this event, and later ones up to `bytes_max`. Returns `None` if the window lacks the event.
@@ -105,18 +121,20 @@ impl Anchor {
         record_seq.ok_or_else(chunk::damaged)
     }
 
-    /// Passes the session's runs that reach `event` to `on_run`, for as long as that returns true.
-    fn visit(
+    /// Passes the session's runs that reach `event` to `on_run`, for as long as that returns true. Returns the
+    /// number of commits that it has searched to their end.
+    pub(super) fn visit(
         &self,
         segment: &impl Segment,
         mut event: u64,
         mut on_run: impl FnMut(&Run) -> Result<bool>,
-    ) -> Result<()> {
+    ) -> Result<u8> {
         let (mut seq, mut commits_left) = (self.first_seq, self.commits);
         while commits_left > 0 {
-            let last_key = chunk::key(seq, chunk::END);
-            let Some((key, value)) = segment.first(&chunk::key(seq, (self.session, event)), &last_key)? else {
-                return if seq == self.first_seq { Err(chunk::damaged()) } else { Ok(()) };
+            let last_key = chunk::key(self.kind, seq, chunk::END);
+            let Some((key, value)) = segment.first(&chunk::key(self.kind, seq, (self.session, event)), &last_key)?
+            else {
+                return if seq == self.first_seq { Err(chunk::damaged()) } else { Ok(self.commits - commits_left) };
             };
             let (mut chunk, mut may_continue) = (Chunk::decode(&value)?, false);
             for run in &mut chunk {
@@ -125,7 +143,7 @@ impl Anchor {
                 if may_continue {
                     event = run.next_event;
                     if !on_run(&run)? {
-                        return Ok(());
+                        return Ok(self.commits - commits_left);
                     }
                 } else if run.session > self.session {
                     break;
@@ -135,6 +153,6 @@ impl Anchor {
                 (seq, commits_left) = (chunk.seqs.end, commits_left - 1);
             }
         }
-        Ok(())
+        Ok(self.commits)
     }
 }

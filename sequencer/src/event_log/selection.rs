@@ -1,8 +1,9 @@
 //! Selects the messages that a subscriber receives.
 
 use super::session_commands::BusCommand;
-use crate::log::publish::Publish;
-use messages::administered_codec;
+use crate::log::origin::Origin;
+use crate::log::publish::{Publish, RESEND_REASONS};
+use engine::logic::LOGIC_VERSION;
 use std::collections::BTreeSet;
 
 /// A subscriber's choice of messages.
@@ -18,12 +19,31 @@ impl Selection {
     /// Returns a command's message, if it was acknowledged and is selected.
     #[inline]
     pub fn select<'a>(&self, command: &BusCommand<'a>) -> Option<Publish<'a>> {
-        let message = Publish::read(command.body)?;
-        let is_selected = match (&self.topics, message.recipient) {
+        command.acknowledged_message().filter(|message| self.matches(message))
+    }
+
+    /// Returns true if a subscriber that also follows events needs neither this command nor its event. Such a
+    /// subscriber may be a service, which needs probes and its own outputs. Until it knows its session, which is then
+    /// the `recipient`, any reply or numbered output may be its own.
+    pub fn omits(&self, command: &BusCommand) -> bool {
+        let is_resent = || command.message_reject().is_some_and(|reason| RESEND_REASONS.contains(&reason));
+        let message = command.acknowledged_message().or_else(|| is_resent().then(|| Publish::read(command.body))?);
+        let Some(message) = message.filter(|message| !message.is_probe() && !self.matches(message)) else {
+            return false;
+        };
+        let is_numbered = || matches!(Origin::of(command.body, LOGIC_VERSION), Ok(Some(it)) if it.next_in.is_some());
+        match self.recipient {
+            0 => message.recipient == 0 && !is_numbered(),
+            session => command.sender != session,
+        }
+    }
+
+    #[inline]
+    fn matches(&self, message: &Publish) -> bool {
+        match (&self.topics, message.recipient) {
             (None, _) => !message.is_probe(),
             (Some(topics), 0) => topics.contains(message.topic),
             (Some(_), recipient) => recipient == self.recipient,
-        };
-        (is_selected && u16::from(command.row.kind) == administered_codec::SBE_TEMPLATE_ID).then_some(message)
+        }
     }
 }

@@ -3,10 +3,12 @@
 //! else 0 (u32), the body, and zero padding to a multiple of 8 bytes.
 
 use crate::log::frame::SequencedFrame;
+use crate::log::publish::Publish;
 use crate::session::names::is_service;
 use crate::session::table::Sessions;
+use engine::event::RejectReason;
 use engine::rows::EventRow;
-use messages::publish_codec;
+use messages::{administered_codec, publish_codec, rejected_codec};
 use std::ops::Range;
 
 const HEADER_BYTES: usize = 16;
@@ -86,6 +88,21 @@ pub struct BusCommand<'a> {
     pub body: &'a [u8],
     /// The command as it is stored.
     pub record: &'a [u8],
+}
+
+impl<'a> BusCommand<'a> {
+    /// Returns its message or probe, unless that was rejected.
+    #[inline]
+    pub fn acknowledged_message(&self) -> Option<Publish<'a>> {
+        (u16::from(self.row.kind) == administered_codec::SBE_TEMPLATE_ID).then(|| Publish::read(self.body))?
+    }
+
+    /// Returns the reason for which its message was rejected, if it was.
+    #[inline]
+    pub fn message_reject(&self) -> Option<RejectReason> {
+        let is_rejected = u16::from(self.row.kind) == rejected_codec::SBE_TEMPLATE_ID;
+        (is_rejected && self.row.template == publish_codec::SBE_TEMPLATE_ID).then(|| self.row.reason.into())
+    }
 }
 
 /// Iterates over the bus commands in `records` whose first event is among `rows`.

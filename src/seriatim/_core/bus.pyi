@@ -5,6 +5,7 @@ from typing import Any, Final, Self, TypeVar, final
 from numpy.typing import NDArray
 
 __all__ = [
+    "LOOKUPS_MAX",
     "PAYLOAD_BYTES_MAX",
     "RESEND_REASONS",
     "SERVICE_PREFIX",
@@ -12,15 +13,19 @@ __all__ = [
     "encode",
     "excerpt",
     "find_sessions",
+    "first_replies",
     "logged_outputs",
     "message_rejects",
     "number_outputs",
+    "omit_messages",
+    "truncated_reply",
 ]
 
 _T = TypeVar("_T")
 
 RESEND_REASONS: Final[tuple[int, ...]]
 """A service sends a message again that was rejected for one of these reasons. Until then it is no logged output."""
+LOOKUPS_MAX: Final[int]
 PAYLOAD_BYTES_MAX: Final[int]
 SERVICE_PREFIX: Final[str]
 
@@ -37,6 +42,17 @@ def encode(topic: str, payload: bytes, reply_to: int, recipient: int) -> bytes:
 
 def excerpt(selection: Selection | None, rows: NDArray[Any], commands: bytes, attribution: bytes) -> list[bytes]:
     """The rows, commands and attribution of the selected messages. Without a selection, only the bus commands."""
+
+def omit_messages(selection: Selection, rows: NDArray[Any], commands: bytes) -> list[bytes]:
+    """The rows and bus commands, less the messages and acks that neither a subscriber nor a service needs."""
+
+def first_replies(
+    requests: set[tuple[int, int]], rows: NDArray[Any], commands: bytes, attribution: bytes
+) -> dict[tuple[int, int], bytes]:
+    """The padded `Reply` frame of the first reply to each request, which is a seq and a session."""
+
+def truncated_reply(reply_to: int, recipient: int) -> bytes:
+    """The padded `Reply` frame for a request that the log no longer has."""
 
 def find_sessions(attribution: bytes, name: str) -> list[tuple[str, int]]:
     """The user and id of each session of this name in the attribution, by ascending id."""

@@ -14,6 +14,7 @@ from seriatim.schemas import (
     NamedSessionsRequest,
     OrdersRequest,
     OwnersRequest,
+    RepliesRequest,
     StatementRequest,
 )
 
@@ -29,6 +30,7 @@ Request = (
     | StatementRequest
     | GatewaySessionsRequest
     | FundsRequest
+    | RepliesRequest
 )
 
 PROTOCOL_VERSION = 3

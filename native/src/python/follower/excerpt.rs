@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 #[derive(Default)]
 pub struct Excerpt {
     pub commands: Vec<u8>,
-    /// The acks of the selected messages; empty without a selection.
+    /// The acks of the selected messages, or the remaining events; empty without a selection.
     pub rows: Vec<EventRow>,
     /// The senders of the selected messages; empty without a selection.
     pub attribution: Vec<u8>,
@@ -40,6 +40,25 @@ impl Excerpt {
             self.senders.sort_unstable();
             copy_sessions(attribution, &self.senders, &mut self.attribution);
         }
+    }
+
+    /// Replaces rows and commands with a record's events and bus commands, less what the selection omits. The last
+    /// event stays, because a service takes its position and its time from there.
+    pub fn fill_with_events(&mut self, selection: &Selection, rows: &[EventRow], commands: &[u8]) {
+        self.commands.clear();
+        self.rows.clear();
+        let mut rest = rows;
+        for command in bus_commands(commands, rows) {
+            if !selection.omits(&command) {
+                self.commands.extend_from_slice(command.record);
+            } else if let Some(at) =
+                rest.iter().position(|row| row.seq == command.row.seq).filter(|at| at + 1 < rest.len())
+            {
+                self.rows.extend_from_slice(&rest[..at]);
+                rest = &rest[at + 1..];
+            }
+        }
+        self.rows.extend_from_slice(rest);
     }
 }
 

@@ -48,6 +48,7 @@ struct Subscription {
     wants_commands: bool,
     selection: Option<Py<SelectionHandle>>,
     schema_version: u16,
+    is_selective: bool,
 }
 
 struct Stream {
@@ -87,33 +88,40 @@ impl Stream {
         }
         let mut excerpt = std::mem::take(&mut self.excerpt);
         let selection = self.subscription.selection.as_ref().map(|handle| &handle.get().0);
-        if self.subscription.wants_commands {
-            let is_excluded = selection.is_some_and(|selection| recipients.exclude(selection, run));
-            excerpt.fill(selection, run.rows, if is_excluded { &[] } else { run.commands }, run.attribution);
-        }
         match selection {
-            Some(_) => self.write_excerpt(run.span, &excerpt),
-            None => self.write_events(run, &excerpt.commands),
+            Some(selection) if self.subscription.is_selective => {
+                let commands = if recipients.exclude(selection, run) { &[] } else { run.commands };
+                excerpt.fill(Some(selection), run.rows, commands, run.attribution);
+                self.write_excerpt(run.span, &excerpt);
+            }
+            Some(selection) if !run.commands.is_empty() => {
+                excerpt.fill_with_events(selection, run.rows, run.commands);
+                self.write_events(run, &excerpt.rows, &excerpt.commands);
+            }
+            _ => {
+                excerpt.fill(None, run.rows, if self.subscription.wants_commands { run.commands } else { &[] }, &[]);
+                self.write_events(run, run.rows, &excerpt.commands);
+            }
         }
         self.excerpt = excerpt;
     }
 
-    fn write_events(&mut self, run: &ExecutedRun, commands: &[u8]) {
+    fn write_events(&mut self, run: &ExecutedRun, rows: &[EventRow], commands: &[u8]) {
         if self.subscription.wants_attribution {
             self.write_marked(ATTRIBUTION_MARK, run.attribution);
         }
         self.write_marked(COMMANDS_MARK, commands);
         let version = self.subscription.schema_version;
         if version < SBE_SCHEMA_VERSION {
-            let mut rows = std::mem::take(&mut self.downgraded);
-            rows.clear();
-            rows.extend(run.rows.iter().map(|row| downgrade_row(row, version)));
-            self.write_pieces(run.span, &rows, run.terms);
-            self.downgraded = rows;
-        } else if run.rows.len() <= PIECE_ROWS {
+            let mut downgraded = std::mem::take(&mut self.downgraded);
+            downgraded.clear();
+            downgraded.extend(rows.iter().map(|row| downgrade_row(row, version)));
+            self.write_pieces(run.span, &downgraded, run.terms);
+            self.downgraded = downgraded;
+        } else if rows.len() == run.rows.len() && rows.len() <= PIECE_ROWS {
             self.write(run.record);
         } else {
-            self.write_pieces(run.span, run.rows, run.terms);
+            self.write_pieces(run.span, rows, run.terms);
         }
     }
 
