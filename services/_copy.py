@@ -15,9 +15,9 @@ from seriatim.journal.errors import EventLogDamaged, EventLogMismatch, HistoryTr
 from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.event_log.position import LogPosition
 from seriatim.recorder.event_log.record import NO_EVENTS, Events
-from seriatim.recorder.follow.bus import BusFollower
+from seriatim.recorder.follow.bus import BusFollower, VenueBus
+from seriatim.recorder.follow.bus_request import BusRequest
 from seriatim.recorder.follow.sources import Batch
-from seriatim.recorder.follow.subscription import follow_bus
 from seriatim.schemas import FollowEnd
 from seriatim.services._loading import new_machine
 from seriatim.services._machine import ServiceMachine
@@ -119,8 +119,8 @@ class ServiceCopy:
             while not self._stopped.is_set():
                 self.runner = runner = Runner(machine, self._new_client, time.monotonic_ns, self._takeover_ns)
                 try:
-                    with self._follow(machine) as follower, closing(runner):
-                        self._follower, self.outage = follower, ""
+                    with closing(runner):
+                        follower, self.outage = self._follow(machine), ""
                         if not self.has_synced:
                             snapshotter.claim(needed_seq)
                         self._serve(runner, follower, snapshotter)
@@ -130,7 +130,7 @@ class ServiceCopy:
                         raise
                     self.outage = str(error)
                 finally:
-                    self._follower = None
+                    self._close_follower()
                 self._stopped.wait(RETRY_S)
             if self.has_synced:
                 snapshotter.take()
@@ -147,9 +147,15 @@ class ServiceCopy:
             if self.has_synced:
                 snapshotter.poll()
             if (batch := follower.wait(wait_s)) is not None:
+                session = runner.machine.session
                 self._apply(runner, batch, follower)
+                if runner.machine.session != session and self.settings.event_log is None:
+                    follower = self._follow(runner.machine)  # the recorder can now omit others' replies and outputs
             elif (position := follower.read_position) is not None:
                 self._skip_ticks(runner.machine, position)
+        self._drain(runner, follower, snapshotter)
+
+    def _drain(self, runner: Runner, follower: BusFollower, snapshotter: Snapshotter) -> None:
         if self.has_synced:
             snapshotter.take()
         deadline = time.monotonic() + DRAIN_S
@@ -175,9 +181,21 @@ class ServiceCopy:
             machine.apply(NO_EVENTS, position)
 
     def _follow(self, machine: ServiceMachine) -> BusFollower:
+        """Replace the follower. A recorder omits the messages that the machine would drop, with their acks."""
+        self._close_follower()
         config = self.settings.config.current()
         config = replace(config, timeout_s=RECORDER_TIMEOUT_S * max(len(config.recorders), 1))
-        return follow_bus(machine.service.from_seq, after=machine.position, log=self.settings.event_log, config=config)
+        bus, wanted = (
+            VenueBus(None, self.settings.event_log, config),
+            BusRequest(False, tuple(machine.topics), machine.session),
+        )
+        self._follower = bus.follow(machine.service.from_seq, machine.position, wanted)
+        return self._follower
+
+    def _close_follower(self) -> None:
+        follower, self._follower = self._follower, None
+        if follower is not None:
+            follower.close()
 
     def _new_client(self, name: str, yields: bool) -> Client:
         return Client(replace(self.settings.config, reconnect_s=RECONNECT_S), name=name, yields=yields)

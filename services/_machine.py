@@ -50,7 +50,7 @@ class ServiceMachine:
     def __init__(self, service: Service, name: str, user: str = "") -> None:
         _check_service(service, name)
         self.service, self.name, self.session_name = service, name, bus.SERVICE_PREFIX + name
-        self._user, self._topics = user_label(user), list(service.topics)
+        self._user, self.topics = user_label(user), list(service.topics)
         self._has_events = getattr(service.on_event, "__func__", None) is not Service.on_event
         self.position: LogPosition | None = None
         """The last event that was applied."""
@@ -61,7 +61,7 @@ class ServiceMachine:
         self._other_user = ""
         """Another user who has run a service of this name before this one's first command."""
         try:
-            self._selection = bus.Selection(self._topics, 0)
+            self._selection = bus.Selection(self.topics, 0)
         except (TypeError, ValueError) as error:
             raise ConfigError(f"the topics of service {name} are {service.topics!r}: {error}") from None
 
@@ -69,6 +69,11 @@ class ServiceMachine:
     def seq(self) -> int:
         """The last seq that was applied or skipped."""
         return self.service.from_seq - 1 if self.position is None else self.position.seq
+
+    @property
+    def session(self) -> int:
+        """The service's session; 0 until the log has shown it."""
+        return self._context.session
 
     @property
     def next_timer_ns(self) -> float:
@@ -141,7 +146,7 @@ class ServiceMachine:
 
     def _set_session(self, session: int) -> None:
         if session:
-            self._context.session, self._selection = session, bus.Selection(self._topics, session)
+            self._context.session, self._selection = session, bus.Selection(self.topics, session)
 
     def snapshot(self) -> ServiceSnapshot | None:
         """The current state; None before the first batch, or if the service takes no snapshots."""

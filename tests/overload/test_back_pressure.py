@@ -142,3 +142,12 @@ def test_cancel_on_disconnect_does_not_wait_for_the_backlog_of_a_throttled_fix_f
 @pytest.mark.parametrize("nodes", [1, 3])
 def test_bystanders_trade_log_on_and_read_through_a_flood(nodes: int):
     subprocess.run([sys.executable, "-m", "tests.overload.soak", f"--nodes={nodes}"], cwd=ROOT, check=True)
+
+
+@pytest.mark.soak
+@pytest.mark.timeout(900)
+@pytest.mark.parametrize("nodes", [1, 3])
+@pytest.mark.parametrize("flags", [[], ["--no-back-pressure"]])
+def test_services_reply_through_a_flood_on_another_topic(nodes: int, flags: list[str]):
+    command = [sys.executable, "-m", "tests.overload.flooded_service", f"--nodes={nodes}", "--seconds=10", *flags]
+    subprocess.run(command, cwd=ROOT, check=True)

@@ -1,15 +1,19 @@
 """A service's callbacks, timers and outputs, on a scripted log."""
 
 import math
+import random
 
+import numpy as np
 import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from seriatim import Service
 from seriatim._core import bus
-from seriatim.engine import NewOrder, Side, command_body
+from seriatim.engine import EVENT, NewOrder, Side, command_body
 from seriatim.errors import ConfigError, ServiceDiverged, ServiceFailed
+from seriatim.recorder.event_log import Events
+from seriatim.recorder.follow.sources import position_after
 from seriatim.services._comparison import compare_outputs
 from seriatim.services._machine import ServiceMachine
 from seriatim.services._timers import STALE_ENTRIES_MIN, Timers
@@ -113,6 +117,43 @@ def test_a_service_gets_its_topics_its_replies_and_all_events_in_log_order(tmp_p
     log.publish("in", b"without the role", session=log.log_on("desk", "service:s"))
     assert run(Watcher(), log, tmp_path).outputs.logged == 1
     assert seen == [("InstrumentDefined", False), b"buy", ("Accepted", True), b"own reply", ("Rejected", False)]
+
+
+@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("knows_session", [False, True])
+def test_what_a_recorder_omits_changes_no_input_and_no_output(seed, knows_session, tmp_path):
+    class Watcher(Alarm):
+        def __init__(self):
+            self.seen = []
+
+        def on_message(self, message):
+            self.seen.append(message)
+            super().on_message(message)
+
+        def on_event(self, item):
+            self.seen.append(item)
+
+    rng, log = random.Random(seed), ScriptedLog()
+    sessions = [1] * 9 + [log.log_on("desk", "without the role")]
+    for at_ns in range(200):
+        topic, reply = rng.choice(["set", *["other"] * 5]), rng.choice([*[(0, 0)] * 6, (1, 1), (1, log.service)])
+        payload = b"%d %d" % (at_ns % 7, at_ns + rng.randrange(30))
+        log.publish(topic, payload, at_ns=at_ns, reply=reply, session=rng.choice(sessions))
+        if at_ns == 100:
+            (tmp_path / "early").mkdir()
+            for command in run(Watcher(), log, tmp_path / "early").outputs.pending().commands:
+                log.output(b"", command=command)
+    whole, thinned, rows_left = ServiceMachine(Watcher(), "s"), ServiceMachine(Watcher(), "s"), 0
+    selection = bus.Selection(whole.topics, log.service * knows_session)
+    for batch, position in log.batches(tmp_path, 25):
+        rows, commands = bus.omit_messages(selection, np.ascontiguousarray(batch.rows), batch.commands)
+        part = Events(np.frombuffer(rows, EVENT), batch.listings, batch.attribution, commands)
+        whole.apply(batch, position)
+        thinned.apply(part, position_after(part, "", 1))
+        rows_left += len(part)
+    assert (thinned.service.seen, thinned.snapshot()) == (whole.service.seen, whole.snapshot())
+    assert whole.outputs.logged
+    assert rows_left < log.seq - 60
 
 
 def test_a_different_output_names_its_input(tmp_path):
