@@ -17,7 +17,9 @@ class BusRequest(NamedTuple):
     """The part of the log that a subscriber needs. A source may return more."""
 
     is_selective: bool = False
-    """True for only the selected messages; False for all events and bus commands."""
+    """True for only the selected messages; False for all events and bus commands. Topics or a recipient then let a
+    recorder omit other messages.
+    """
     topics: tuple[str, ...] = ()
     recipient: int = 0
     """The session whose replies are selected. Without this and without topics, all messages are."""

@@ -79,8 +79,8 @@ class RemoteSource:
 
         def open_stream(link: core.Link, position: Position) -> "core.Read[StreamOutput]":
             from_time_ns = wanted.from_time_ns if position[1] == start[0] else 0
-            selection = wanted.selection() if wanted.is_selective else None
-            return core.Read.subscribe(link, selection, from_time_ns, position, config.timeout_s)
+            selection, with_events = wanted.selection(), not wanted.is_selective
+            return core.Read.subscribe(link, selection, with_events, from_time_ns, position, config.timeout_s)
 
         return cls(RecorderList.of_client(config), open_stream, start)
 

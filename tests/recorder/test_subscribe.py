@@ -217,3 +217,13 @@ def test_a_missing_recorder_is_reported(venue: Venue):
 def test_invalid_arguments_are_rejected(tmp_path: Path, topic: Any, start: Any):
     with pytest.raises(ConfigError):
         subscribe(topic, start=start, journal=tmp_path)
+
+
+def test_a_remote_follower_of_events_that_names_its_topics_gets_no_other_messages(venue: Venue, topic: str):
+    first = venue.client.publish(topic, b"first")
+    venue.client.publish_many("flood", [b"unwanted"] * 100)
+    last, commands = venue.client.publish(topic, b"last"), b""
+    with VenueBus(None, None, venue.client.config).follow(first, None, BusRequest(False, (topic,))) as follower:
+        while follower.next_seq <= last:
+            commands += follower.wait(TIMEOUT_S).commands
+    assert [word in commands for word in (b"first", b"unwanted", b"last")] == [True, False, True]

@@ -125,7 +125,7 @@ impl<T: Transport> Link<T> {
 
     fn start_reply_stream(&mut self, slot: Slot, now_ns: i64) {
         let Some(next_seq) = self.reads.replies.begin_stream(slot) else { return };
-        let content = Content::Messages(Subscriber { selection: Some(self.replies_to(slot)), from_time_ns: 0 });
+        let content = Content::Messages(Subscriber { selection: Some(self.replies_to(slot)), ..Subscriber::default() });
         let (id, start) = (self.reads.new_id(), Position { next_seq, ..Position::default() });
         self.reads.insert(id, Read::stream(content, start, self.config.timeout_ns), now_ns);
         let requester = self.reads.replies.requesters.get_mut(&slot).expect("a period has a requester");

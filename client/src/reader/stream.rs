@@ -54,8 +54,10 @@ pub enum Content {
 /// The part of the log that a subscriber needs. It may get more.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Subscriber {
-    /// The messages; `None` for all events and bus commands.
+    /// The messages; `None` for all.
     pub selection: Option<Selection>,
+    /// True if it also needs the other events, and the bus commands that [`Selection::omits`] keeps.
+    pub with_events: bool,
     /// If not 0, the stream begins shortly before this time, in place of its start position.
     pub from_time_ns: i64,
 }
@@ -67,7 +69,7 @@ impl Subscriber {
             topics if topics.len() > TOPICS_BYTES_MAX => (String::new(), 0),
             topics => (topics, self.selection.as_ref().map_or(0, |selection| selection.recipient)),
         };
-        let (time, is_selective) = (self.from_time_ns.to_le_bytes(), [self.selection.is_some().into()]);
+        let (time, is_selective) = (self.from_time_ns.to_le_bytes(), [(!self.with_events).into()]);
         [SUBSCRIBER_MARK, &time, &recipient.to_le_bytes(), &is_selective, topics.as_bytes()].concat()
     }
 }

@@ -89,12 +89,13 @@ impl Read {
     #[staticmethod]
     fn subscribe(
         link: &Link,
-        selection: Option<&SelectionHandle>,
+        selection: &SelectionHandle,
+        with_events: bool,
         from_time_ns: i64,
         start: StartPosition,
         timeout_s: f64,
     ) -> PyResult<Self> {
-        let content = Content::Messages(Subscriber { selection: selection.map(|it| it.0.clone()), from_time_ns });
+        let content = Content::Messages(Subscriber { selection: Some(selection.0.clone()), with_events, from_time_ns });
         Self::start(link, reader::Read::stream(content, start.into(), link.0.nanoseconds(timeout_s)))
     }
 
