@@ -33,10 +33,12 @@ class Subscriber(NamedTuple):
 class BusSource(LogSource):
     """Records with their bus commands. Raises FollowRefused for the replies to another user's session."""
 
-    def __init__(self, log: EventLog, seq: int, index: int, after: LogPosition | None, subscriber: Subscriber) -> None:
+    def __init__(
+        self, log: EventLog, seq: int, index: int, after: LogPosition | None, subscriber: Subscriber, version: int
+    ) -> None:
         self._subscriber, self._selection = subscriber, subscriber.selection()
         only = self._selection if subscriber.wanted.is_selective else None
-        super().__init__(log, seq, index, after, with_messages=True, selection=only)
+        super().__init__(log, seq, index, after, with_messages=True, schema_version=version, selection=only)
         self.unknown_session = 0
         """The session whose replies are wanted, while the recorder does not know it."""
 
@@ -61,5 +63,5 @@ class BusSource(LogSource):
         return [
             *split_marked(MARK, events.attribution, bytes_max),
             *split_marked(COMMANDS_MARK, commands, bytes_max),
-            *record.with_events(events).pieces(rows_max),
+            *record.with_events(events).pieces(rows_max, self._schema_version),
         ]

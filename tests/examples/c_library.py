@@ -3,6 +3,8 @@
 import os
 import re
 import subprocess
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, Self
 
@@ -20,6 +22,14 @@ def build() -> tuple[Path, Path]:
     """Build the Rust example and the C library, and return their paths."""
     files = cargo.build("--example=trade", "--lib")
     return files["trade"], files["libseriatim_c.so"]
+
+
+def compile_program(source: Path, library: Path, folder: Path) -> Path:
+    """Compile a C program against the library, and return its path."""
+    link = f"-L{library.parent}", "-lseriatim_c", f"-Wl,-rpath,{library.parent}", "-o", folder / source.stem
+    strict = "-std=c11", "-Wall", "-Wextra", "-Wpedantic", "-Werror"
+    subprocess.run(["cc", *strict, source, f"-I{INCLUDE}", *link], check=True)
+    return folder / source.stem
 
 
 class Failure(Exception):
@@ -51,8 +61,9 @@ class Library:
             names = {value: name for name, value in self.constants("SERIATIM_STATUS_").items()}
             raise Failure(names[status], self.ffi.string(error.message).decode(), error)
 
-    def connect(self, **settings: Any) -> "CClient":
-        """Connect with these fields of a `SeriatimConfig`."""
+    @contextmanager
+    def config(self, **settings: Any) -> Iterator[Any]:
+        """A `SeriatimConfig` with these fields."""
         ffi, buffers = self.ffi, []
 
         def to_c(value: Any) -> Any:
@@ -65,10 +76,16 @@ class Library:
                     return value
             return buffers[-1]
 
-        config, client = ffi.new("SeriatimConfig *", self.lib.seriatim_default_config()), ffi.new("SeriatimClient **")
+        config = ffi.new("SeriatimConfig *", self.lib.seriatim_default_config())
         for name, value in settings.items():
             setattr(config, name, to_c(value))
-        self.check(self.lib.seriatim_connect(config, client))
+        yield config
+
+    def connect(self, **settings: Any) -> "CClient":
+        """Connect with these fields of a `SeriatimConfig`."""
+        client = self.ffi.new("SeriatimClient **")
+        with self.config(**settings) as config:
+            self.check(self.lib.seriatim_connect(config, client))
         return CClient(self, client[0])
 
 

@@ -24,7 +24,7 @@ from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import instrument, order, small_node, suspended
 from tests.bus.funded_market import funded_market
 from tests.bus.messages import logged, numbered
-from tests.examples.c_library import INCLUDE, ROOT, CClient, Failure, Library, build
+from tests.examples.c_library import INCLUDE, ROOT, CClient, Failure, Library, build, compile_program
 from tests.recorder.recorder_help import WatchedRecorder
 from tests.waiting import TIMEOUT_S
 
@@ -80,12 +80,7 @@ def with_retries(call: Callable[[], Any]) -> Any:
 
 @pytest.mark.parametrize("language", ["Rust", "C"])
 def test_the_example_trades(language: str, artifacts: tuple[Path, Path], node: SupervisedNode, tmp_path: Path):
-    program, folder = artifacts[0], artifacts[1].parent
-    if language == "C":
-        program = tmp_path / "trade"
-        link = f"-L{folder}", "-lseriatim_c", f"-Wl,-rpath,{folder}", "-o", program
-        strict = "-std=c11", "-Wall", "-Wextra", "-Wpedantic", "-Werror"
-        subprocess.run(["cc", *strict, ROOT / "examples/trade.c", f"-I{INCLUDE}", *link], check=True)
+    program = artifacts[0] if language == "Rust" else compile_program(ROOT / "examples/trade.c", artifacts[1], tmp_path)
     environment = {**os.environ, "AERON_DIR": node.aeron_dir}
     run = partial(subprocess.run, env=environment, capture_output=True, text=True, timeout=TIMEOUT_S)
     result = run([program, node.key_file])

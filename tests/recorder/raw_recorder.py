@@ -1,5 +1,6 @@
 """Speaks a recorder's wire protocol without the product's readers, by docs/reference/protocol.md."""
 
+import hmac
 import struct
 from collections.abc import Callable
 from contextlib import ExitStack
@@ -10,7 +11,7 @@ from seriatim import schemas
 from seriatim._transport.lookup import Lookup
 from seriatim._transport.response_stream import Streams
 from seriatim.aeron import Aeron, FragmentAssembler, Header
-from seriatim.auth._follow_proof import NO_CLUSTER, PROTOCOL_VERSION, proof_of
+from seriatim.auth._follow_proof import NO_CLUSTER, PROTOCOL_VERSION, proof_offset
 from seriatim.config import FOLLOW_STREAM, IPC
 from seriatim.recorder import Recorder
 from seriatim.schemas import FollowContent, FollowEnd
@@ -74,15 +75,24 @@ class ServedVenue(TailVenue):
     running: Recorder
     stack: ExitStack
 
-    def ask(self, request: Callable[..., Any], trailer: bytes = b"", *, user: str = "") -> Peer:
+    def ask(
+        self,
+        request: Callable[..., Any],
+        trailer: bytes = b"",
+        *,
+        user: str = "",
+        version: int = schemas.SCHEMA.version,
+    ) -> Peer:
         """Send a request on a new connection, and run the recorder until it has accepted it."""
         peer = Peer(self.config.aeron_dir)
         self.stack.callback(peer.close)
         self.serve(peer, lambda: peer.streams.offer(peer.streams.connect(PROTOCOL_VERSION)))
         self.serve(peer, lambda: peer.nonce)
         key = next((each.key for each in self.config.users if each.name == user), self.config.key)
-        make = partial(request, correlation_id=peer.streams.correlation_id, user=user)
-        signed = make(proof=proof_of(key, peer.nonce, make(proof=bytes(32)))).encode()
+        unsigned = request(correlation_id=peer.streams.correlation_id, user=user, proof=bytes(32))
+        signed, start = bytearray(unsigned.encode()), proof_offset(unsigned)
+        signed[6:8] = version.to_bytes(2, "little")
+        signed[start : start + 32] = hmac.digest(key, peer.nonce + signed, "sha256")
         self.serve(peer, lambda: peer.streams.offer(signed + trailer))
         self.serve(peer, lambda: peer.heartbeats or peer.received or self.running._is_stale)
         return peer

@@ -15,6 +15,7 @@ from seriatim._core.bus import LOOKUPS_MAX, PAYLOAD_BYTES_MAX, encode, number_ou
 from seriatim._core.follower import LiveStream
 from seriatim.auth.users import User
 from seriatim.client._messages import PROBE
+from seriatim.engine import CustomerAction, SetCustomerStatus
 from seriatim.recorder.event_log import Record
 from seriatim.schemas import FollowContent, FollowEnd, Roles
 from tests.dataset.written_venue import OPERATOR
@@ -133,3 +134,17 @@ def test_a_service_is_sent_no_message_of_another_topic(venue: Venue, recipient: 
     venue.serve(peer, lambda: records() and records()[-1].next_seq > venue.seq)
     assert sorted({seq for record in records() for seq in record.events.rows["seq"]}) == [*expected, venue.seq]
     assert b"flood" not in b"".join(peer.received)
+
+
+def test_a_subscriber_of_an_earlier_release_gets_only_reasons_that_it_knows(venue: Venue):
+    def reasons(version: int) -> list[int]:
+        peer = venue.ask(following(FollowContent.EVENTS, venue.seq), selecting(events=True), version=version)
+        is_record = lambda data: template_of(data) == schemas.EventRecord.TEMPLATE_ID  # noqa: E731
+        venue.serve(peer, lambda: any(map(is_record, peer.received)))
+        return Record.decode(next(filter(is_record, peer.received))).events.rows["reason"].tolist()
+
+    venue.send(OPERATOR, SetCustomerStatus(CustomerAction.FREEZE, "nobody"))
+    venue.end_block()
+    venue.execute(venue.running)
+    [new], [old] = reasons(schemas.SCHEMA.version), reasons(7)
+    assert old <= schemas.RejectReason.TOO_MANY_WITHDRAWALS < new
