@@ -143,7 +143,8 @@ def test_a_subscriber_of_an_earlier_release_gets_only_reasons_that_it_knows(venu
         venue.serve(peer, lambda: any(map(is_record, peer.received)))
         return Record.decode(next(filter(is_record, peer.received))).events.rows["reason"].tolist()
 
-    venue.send(OPERATOR, SetCustomerStatus(CustomerAction.FREEZE, "nobody"))
+    venue.log_on(TRADER + 1, roles=Roles.ADMINISTER | Roles.TREASURY)
+    venue.send(TRADER + 1, SetCustomerStatus(CustomerAction.FREEZE, "nobody"))
     venue.end_block()
     venue.execute(venue.running)
     [new], [old] = reasons(schemas.SCHEMA.version), reasons(7)
