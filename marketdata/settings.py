@@ -23,6 +23,7 @@ HISTORY_STREAM = 106
 """Stream id of the price history for gateways, on the same channels as the messages."""
 PROTOCOL_VERSION = 1
 
+REQUESTER_MIB_PER_S = 128
 NO_PUBLISHER = (
     'give each member lines such as market-channel = "aeron:udp?control=HOST:9601|control-mode=dynamic" and '
     'market-requests = "aeron:udp?endpoint=HOST:9602"'
@@ -128,7 +129,7 @@ class PublisherConfig:
     key: bytes = field(default=b"", repr=False)
     key_file: InitVar[Path | str | None] = None
     listen_beyond_loopback: bool = False
-    requester_bytes_per_s: Annotated[int, Range(1 << 16)] = 128 << 20
+    requester_bytes_per_s: Annotated[int, Range(1 << 16)] = REQUESTER_MIB_PER_S << 20
     requesters_max: Annotated[int, Range(1, hint="an empty `requests` disables the service")] = 64
     segment_bytes: int = 256 << 20
     snapshot_every: int = SNAPSHOT_EVERY

@@ -18,7 +18,7 @@ from seriatim.errors import ConfigError
 from seriatim.journal import Meta
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.marketdata import Publisher, PublisherConfig
-from seriatim.marketdata.settings import NO_PUBLISHER
+from seriatim.marketdata.settings import NO_PUBLISHER, REQUESTER_MIB_PER_S
 from seriatim.recorder.builder.damage_watch import rebuilding
 from seriatim.tools.options.param_types import ClusterFile, Integer, NonEmptyPath, Number
 from seriatim.tools.options.retention import retention_options
@@ -75,7 +75,10 @@ PROCESS_OPTIONS = "key_file", "once", "with_parent", "parent_pid", "log_file", "
     help="Allow channels that other machines can reach. The feed and its requests are not authenticated.",
 )
 @option(
-    "--requester-mib-per-s", type=Integer(1), default=128, help="Retransmission rate limit per requester, in MiB/s."
+    "--requester-mib-per-s",
+    type=Integer(1),
+    default=REQUESTER_MIB_PER_S,
+    help="Retransmission rate limit per requester, in MiB/s.",
 )
 @option("--segment-mib", type=Integer(1, 65_536), default=256, help="Public log segment size, in MiB.")
 @retention_options("public log")

@@ -1,4 +1,4 @@
-"""The trailer with which a `FollowRequest` asks for messages."""
+"""The trailer with which a `FollowRequest` asks for messages. `client/src/reader/stream.rs` writes it."""
 
 import struct
 from typing import NamedTuple
@@ -7,8 +7,6 @@ from seriatim._core.bus import Selection
 
 MARK = b"messages"
 HEADER = struct.Struct("<8sqI?")
-TOPICS_BYTES_MAX = 896
-"""A request must fit one datagram. With longer topics the recorder sends all messages, and the subscriber selects."""
 HEARTBEAT_INTERVAL_S = 0.15
 """The least time between a subscriber's heartbeats. After four that are missing, it changes to another recorder."""
 
@@ -34,12 +32,6 @@ class BusRequest(NamedTuple):
     def selection(self) -> Selection:
         """The choice of messages. Raises ValueError for an invalid topic."""
         return Selection(list(self.topics) if self.topics or self.recipient else None, self.recipient)
-
-    def encode(self) -> bytes:
-        """Return the trailer."""
-        if len(topics := "\0".join(self.topics).encode()) > TOPICS_BYTES_MAX:
-            return self._replace(topics=(), recipient=0).encode()
-        return HEADER.pack(MARK, self.from_time_ns, self.recipient, self.is_selective) + topics
 
     @classmethod
     def decode(cls, trailer: bytes) -> "BusRequest | None":

@@ -126,7 +126,9 @@ impl<C: Connection> Reads<C> {
 
     pub fn notify(&mut self, id: ReadId) {
         self.changes += 1;
-        self.wakers.remove(&id).map(Waker::wake);
+        if let Some(waker) = self.wakers.remove(&id) {
+            waker.wake();
+        }
     }
 
     /// Wakes the callers whose replies have arrived.

@@ -15,7 +15,7 @@ def use_one_arena() -> None:
 
 
 def trim_heap() -> None:
-    """Release the free pages of every arena. glibc otherwise keeps them, so a process stays as large as its largest
+    """Release the free pages of the heap. glibc otherwise keeps them, so a process stays as large as its largest
     temporary allocations have made it. Other C libraries have no `malloc_trim`.
     """
     if trim := getattr(ctypes.CDLL(None), "malloc_trim", None):
