@@ -45,11 +45,6 @@ class Pollable(ClientResource):
         self._spans = memoryview(ffi.buffer(ffi.addressof(self._block, "spans"))).cast("i")
         self._header = Header(self._block)
 
-    @property
-    def _poller_address(self) -> int:
-        """The address of the poller, for native code; valid as long as this object."""
-        return int(ffi.cast("uintptr_t", self._poller))
-
     def dispatch_image_events(self) -> int:
         """Call the image handlers for the events since the last poll. Polls do this automatically."""
         return 0

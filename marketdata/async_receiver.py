@@ -10,7 +10,6 @@ import numpy as np
 
 from seriatim._common.virtual import VIRTUAL
 from seriatim._common.worker import AsyncCloseable, create_worker
-from seriatim.aeron import AeronError
 from seriatim.marketdata.base_receiver import BaseReceiver
 
 
@@ -20,7 +19,7 @@ class AsyncReceiver(BaseReceiver, AsyncCloseable):
     changed.
 
     The books change only on the event loop, while a task iterates or polls, so they are consistent between two awaits.
-    A thread opens and closes the streams, so the loop never blocks. A wait that is cancelled or times out loses no
+    A thread connects and disconnects, so the loop never blocks. A wait that is cancelled or times out loses no
     update.
 
     Entering raises ConfigError if no media driver is running.
@@ -28,21 +27,18 @@ class AsyncReceiver(BaseReceiver, AsyncCloseable):
 
     def _start(self) -> None:
         self._virtual_line = line = None if VIRTUAL.venue is None else VIRTUAL.venue.line(self.books)
-        steps = (self._maintain, self._close_link) if line is None else (line.open, line.close)
+        steps = (self._maintain, self._close_reader) if line is None else (line.open, line.close)
+        self._status = self._reader if line is None else line
         self._worker = create_worker("receiver", *steps)
         self._has_connected = self._was_current = False
         self._waiting: set[asyncio.Event] = set()
-        self._stream_error: AeronError | None = None
 
     def _maintain(self) -> None:
-        """Connect, reconnect and open lines. Runs on the worker thread, because these steps may block."""
+        """Connect, and follow the cluster file. Runs on the worker thread, because these steps may block."""
         if not self._has_connected:
             self._connect()
             self._has_connected = True
-        if self._stream_error is not None:
-            error, self._stream_error = self._stream_error, None
-            self._link.disconnect(str(error))
-        self._maintain_lines()
+        self._follow_cluster()
 
     async def poll(self) -> np.ndarray:
         """Like `Receiver.poll`: return the messages that have arrived, which may be none."""
@@ -59,30 +55,27 @@ class AsyncReceiver(BaseReceiver, AsyncCloseable):
                 self._virtual_line.receive()
             return
         self._check_not_forked()
-        if self._worker.is_busy or self._link.is_check_due or self._stream_error is not None:
+        if self._worker.is_busy or time.monotonic() >= self._check_at:
             await self._worker.run()
         else:
             await asyncio.sleep(0)  # a busy feed must not starve other tasks
         if self._worker.is_closed or self._worker.is_busy:
             return
-        self._link.waiter.clear()
         try:
-            if self._link.service is not None:
-                self._link.service.do_work()
-        except AeronError as error:
-            self._stream_error = error
-        if self._waiting:  # this task may have consumed the timeout that another relies on
-            self._link.waiter.arm(self._until_due_s())
+            self._read(announces=True)
+        finally:
+            if self._waiting:  # this task may have consumed the timeout that another relies on
+                self._reader.arm()
 
     async def _wait(self, deadline: float = math.inf) -> None:
         """Wait until a poll is due."""
-        if self._worker.is_closed or self._worker.is_busy or self._stream_error is not None:
+        if self._worker.is_closed or self._worker.is_busy:
             return
         if self._virtual_line is not None:
             await self._virtual_line.readable()
             return
-        loop, waiter, is_due = asyncio.get_running_loop(), self._link.waiter, asyncio.Event()
-        waiter.arm(self._until_due_s())
+        loop, waiter, is_due = asyncio.get_running_loop(), self._waiter, asyncio.Event()
+        self._reader.arm()
         loop.add_reader(waiter.fileno(), self._wake_tasks)
         self._waiting.add(is_due)
         timer = None if deadline == math.inf else loop.call_later(deadline - time.monotonic(), is_due.set)

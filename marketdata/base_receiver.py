@@ -1,25 +1,27 @@
-"""The settings, streams and queries that the blocking and the asyncio receiver share."""
+"""The settings and queries that the blocking and the asyncio receiver share. A native reader does the work."""
 
 import math
 import os
 import time
 from collections.abc import Sequence
-from contextlib import ExitStack
+from dataclasses import astuple
 from pathlib import Path
-from typing import Any
+from typing import Protocol
 
 import numpy as np
 
 from seriatim._aliases import with_member_aliases
 from seriatim._common.log import Log
+from seriatim._common.throttled_log import ThrottledLog
+from seriatim._core.marketdata import Reader
+from seriatim._core.waiter import Waiter
 from seriatim._transport.drivers import check_running
-from seriatim.aeron import Aeron
 from seriatim.cluster.config import load_cluster
 from seriatim.cluster.file_watch import ClusterFileWatch, ClusterView, LiveView
 from seriatim.config import IPC, default_aeron_dir, driver_folder
 from seriatim.engine import Instrument
 from seriatim.errors import ConfigError, Disconnected, NoAnswer, UsedAfterFork
-from seriatim.marketdata.books import Books, ReceiverState, Statistics
+from seriatim.marketdata.books import Books, ReceiverState, Statistics, observer_of
 from seriatim.marketdata.settings import (
     NO_PUBLISHER,
     PublisherChannels,
@@ -27,20 +29,34 @@ from seriatim.marketdata.settings import (
     check_fixed_port_channel,
     publishers_of,
 )
-from seriatim.marketdata.streams import LAG_MAX_S, ReceiverStreams
 from seriatim.schemas import Side
-from seriatim.sequencer.service.driver_link import DriverLink
-from seriatim.sequencer.service.opening import ChannelOpenGuard
 
 log = Log("seriatim.receiver")
+
+CLUSTER_CHECK_S = 0.5
+"""The interval at which a receiver looks for changes of its cluster's publishers."""
+NUMBER_MAX = 2**64 - 1
+
+
+class FeedStatus(Protocol):
+    """The state of a receiver's feed: a native reader, or its substitute in virtual time. See `BaseReceiver`."""
+
+    @property
+    def requests_sent(self) -> int: ...
+    @property
+    def live_publishers(self) -> int: ...
+    @property
+    def is_silent(self) -> bool: ...
+    @property
+    def lag_s(self) -> float: ...
+    @property
+    def is_current(self) -> bool: ...
+    def explain(self, channels: str, /) -> str: ...
 
 
 @with_member_aliases
 class BaseReceiver:
     """Base class of `Receiver` and `AsyncReceiver`."""
-
-    _virtual_line: Any = None
-    """In virtual time: the stream that replaces the link."""
 
     def __init__(
         self,
@@ -57,17 +73,21 @@ class BaseReceiver:
     ) -> None:
         if gap_max is not None and (type(gap_max) is not int or gap_max < 0):
             raise ConfigError(f"gap_max is {gap_max!r}; it must be a number of messages, or None for no limit")
-        self._asks, self._response_channel, self._gap_max = asks, response_channel, gap_max
+        self._asks, self._response_channel = asks, response_channel
+        self._gap_max = None if gap_max is None else min(gap_max, NUMBER_MAX)
         self._publishers = _publishers(PublisherChannels(channel, requests), publishers, cluster)
         self._channels = self._channels_of(self._publishers)
         self._aeron_dir = driver_folder(aeron_dir or default_aeron_dir())
         self.books = Books() if books is None else books
         """The books built so far."""
-        if len(self._channels) > 1 or isinstance(self._publishers, ClusterView):
+        if isinstance(self._publishers, ClusterView):
             self.books.native().enable_arbitration()
-        self._open_guard = ChannelOpenGuard(f"market data cannot be received over {self._channel_names}")
-        self._link = DriverLink(self._aeron_dir, "receiver", self._open)
-        self._streams: ReceiverStreams | None = None
+        self._reader = Reader(self.books.native(), self._aeron_dir, self._gap_max)
+        self._status: FeedStatus = self._reader
+        self._waiter = Waiter()
+        self._check_at = 0.0
+        """The time at which `_follow_cluster` is due."""
+        self._throttled_log = ThrottledLog("seriatim.receiver")
         self._pid = os.getpid()
         self._start()
 
@@ -85,38 +105,33 @@ class BaseReceiver:
     def _channel_names(self) -> str:
         return " or ".join(each.channel for each in self._channels)
 
-    def _maintain_lines(self) -> None:
-        """Check the driver, follow the cluster's changes, and retry the lines that could not be opened. May block."""
-        self._link.check()
-        if (channels := self._channels_of(self._publishers)) != self._channels:
-            self._channels = channels
-            self.books.native().enable_arbitration()
-            log.info("the cluster's publishers have changed", channels=self._channel_names)
-            self._link.attempt(lambda streams: streams.change_lines(channels), None)
-        self._link.attempt(ReceiverStreams.open_lines, None)
-        self._link.attempt(ReceiverStreams.adjust_snapshots, None)
-
-    def _until_due_s(self) -> float:
-        """Return the time until the next poll is due, unless something arrives earlier."""
-        link = self._link
-        return (link.check_at if link.service is None else min(link.check_at, link.service.due_at)) - time.monotonic()
-
     def _connect(self) -> None:
         """Open the streams for the first time, which blocks. Raises ConfigError."""
         check_running(self._aeron_dir)
-        self._link.check()
+        self._reader.connect(list(map(astuple, self._channels)), self._waiter)
 
-    def _open(self, aeron: Aeron, stack: ExitStack) -> ReceiverStreams:
-        del stack  # closing the Aeron client releases everything
-        if self._open_guard.has_opened:
-            log.info("receiver found the media driver again", aeron_dir=self._aeron_dir)
-        with self._open_guard.attempt():
-            self._streams = ReceiverStreams(aeron, self.books, self._channels, self.requests_sent, self._gap_max)
-        return self._streams
+    def _follow_cluster(self) -> None:
+        """Adopt the changes of the publishers. It may read the cluster file."""
+        self._check_at = time.monotonic() + CLUSTER_CHECK_S if isinstance(self._publishers, LiveView) else math.inf
+        if (channels := self._channels_of(self._publishers)) != self._channels:
+            self._channels = channels
+            log.info("the cluster's publishers have changed", channels=self._channel_names)
+            self._reader.set_channels(list(map(astuple, channels)))
 
-    def _close_link(self) -> None:
-        self._link.close()
-        del self._link.waiter  # closes the descriptor
+    def _read(self, *, announces: bool) -> None:
+        """Apply the received packets. If it `announces`, the next packet makes the descriptor readable."""
+        for kind, channel, reason in self._reader.poll(observer_of(self.books), announces) or ():
+            if kind == "skipped":
+                log.warning("publisher skipped until its channel opens", channel=channel, error=reason)
+            elif kind == "driver lost":
+                self._throttled_log.warning("receiver lost the media driver; continuing without it")
+            else:
+                log.info("receiver found the media driver again", aeron_dir=self._aeron_dir)
+
+    def _close_reader(self) -> None:
+        self._reader.close()
+        self._waiter.wake()  # another thread may be waiting
+        del self._waiter  # closes the descriptor
 
     def _check_usable(self, *, is_closed: bool) -> None:
         self._check_not_forked()
@@ -135,55 +150,38 @@ class BaseReceiver:
     @property
     def requests_sent(self) -> int:
         """The number of requests sent."""
-        return 0 if self._streams is None else self._streams.requests_sent
+        return self._status.requests_sent
 
     @property
     def live_publishers(self) -> int:
         """The number of publishers that have sent on this receiver's feed in the last two seconds."""
-        if self._virtual_line is not None:
-            return int(self._virtual_line.is_live)
-        return 0 if self._streams is None else sum(line.is_live for line in self._streams.lines)
+        return self._status.live_publishers
 
     @property
     def is_silent(self) -> bool:
         """True if nothing has been received for two seconds, or nothing at all through the current media driver."""
-        if self._virtual_line is not None:
-            return not self._virtual_line.is_live
         self._check_not_forked()
-        streams = self._link.service
-        return streams is None or streams.is_silent
+        return self._status.is_silent
 
     @property
     def lag_s(self) -> float:
         """The time since the messages applied so far were last known to be all that the venue had committed; infinite
         at first. It goes by the freshest publisher, and is up to a heartbeat's interval too high.
         """
-        if self._virtual_line is not None:
-            return 0.0 if self._virtual_line.is_live else math.inf
-        return self.books.native().lag_s
+        return self._status.lag_s
 
     @property
     def is_current(self) -> bool:
         """True if every book matches the venue's as of less than two seconds ago: see `lag_s`."""
-        is_complete = self.books.is_all_current and not self.is_silent
-        return is_complete and (self._virtual_line is not None or self.lag_s < LAG_MAX_S)
+        self._check_not_forked()
+        return self._status.is_current
 
     def _has_become_current(self, deadline: float, timeout_s: float) -> bool:
         """Return `is_current`. Raises NoAnswer if that is false after the deadline."""
         is_current = self.is_current
         if not is_current and time.monotonic() > deadline:
-            raise NoAnswer(f"{self._not_current_reason} (waited {timeout_s} s)")
+            raise NoAnswer(f"{self._status.explain(self._channel_names)} (waited {timeout_s} s)")
         return is_current
-
-    @property
-    def _not_current_reason(self) -> str:
-        if self._link.service is None:
-            return f"no media driver is running in {self._aeron_dir}"
-        if self.is_silent:
-            return f"no market data was received on {self._channel_names}"
-        if not self.books.is_all_current:
-            return f"market data was received on {self._channel_names}, but not every book is complete yet"
-        return f"the market data on {self._channel_names} lags the venue; see seriatim_publisher_feed_lag_seconds"
 
     @property
     def instruments(self) -> list[int]:

@@ -1,5 +1,6 @@
 """Order books built natively from public packets: a receiver's state, without the network."""
 
+from collections.abc import Callable
 from dataclasses import dataclass
 from decimal import Decimal
 
@@ -182,6 +183,15 @@ class Books:
         symbol, *sizes = terms
         tick, lot = (Decimal(mantissa).scaleb(exponent) for mantissa, exponent in sizes)
         return Instrument(instrument, symbol, tick, lot)
+
+
+def observer_of(books: Books) -> Callable[[bytearray, bytearray, bytearray, int], None] | None:
+    """Return the function through which a native reader passes packets to `books`, if they override `take`."""
+    if getattr(books.take, "__func__", None) is Books.take:
+        return None
+    return lambda data, offsets, lengths, source: books.take(
+        np.frombuffer(data, np.uint8), np.frombuffer(offsets, np.int64), np.frombuffer(lengths, np.int64), source
+    )
 
 
 def _int64(integers: np.ndarray) -> np.ndarray:

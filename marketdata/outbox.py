@@ -1,7 +1,7 @@
 """An outgoing packet stream. Under back pressure, packets are queued briefly, and then dropped.
 
 Receivers request what was dropped, or take a snapshot. So a subscriber that does not read delays the others on its
-channel only briefly: it is untethered, and Aeron evicts it. See `rejoin.py` for its return.
+channel only briefly: it is untethered, and Aeron evicts it. See `src/reader/rejoin.rs` for its return.
 """
 
 from contextlib import ExitStack, closing

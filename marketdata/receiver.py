@@ -7,7 +7,6 @@ import numpy as np
 
 from seriatim._common.closeable import Closeable
 from seriatim._common.virtual import require_real_time
-from seriatim.aeron import AeronError
 from seriatim.marketdata.base_receiver import BaseReceiver
 
 
@@ -40,57 +39,58 @@ class Receiver(BaseReceiver, Closeable):
         require_real_time("use a blocking Receiver", "use AsyncReceiver")
         self._is_closed = self._is_watched = False
         self._connect()
-        self._link.do_work()
+        try:
+            self._read(announces=False)
+        except BaseException:
+            self.close()
+            raise
 
     def poll(self) -> np.ndarray:
-        """Apply the received packets, request missing ones, and return the applied messages as an UPDATE array. Blocks
-        only to open streams: at a new media driver, or to a publisher that it has not reached yet.
+        """Apply the received packets, request missing ones, and return the applied messages as an UPDATE array. It
+        never waits.
 
         Raises FeedChanged if another feed has replaced the one that it followed, as after a restore; Disconnected after
         `close`; UsedAfterFork in a forked child.
         """
-        link = self._link
         if self._is_closed or self._pid != os.getpid():
             self._check_usable(is_closed=True)
-        if time.monotonic() >= link.check_at:
-            self._maintain_lines()
-        if self._is_watched:
-            link.waiter.clear()
+        if time.monotonic() >= self._check_at:
+            self._follow_cluster()
         try:
-            if link.service is not None:
-                link.service.do_work()
-        except AeronError as error:
-            link.disconnect(str(error))
+            self._read(announces=self._is_watched)
         finally:
             if self._is_watched:
-                link.waiter.arm(self._until_due_s())
+                self._reader.arm()
         return self.books.updates()
 
     def fileno(self) -> int:
         """Return a descriptor for `select` that is readable when `poll` is due: when packets arrive, and for timers
-        such as the check of the driver. That poll may return nothing. Unregister it before `close`, which closes it.
+        such as the check of the lines. That poll may return nothing. Unregister it before `close`, which closes it.
 
         Raises Disconnected after `close`, UsedAfterFork in a forked child.
         """
         self._check_usable(is_closed=self._is_closed)
         if not self._is_watched:
             self._is_watched = True
-            self._link.waiter.wake()
-        return self._link.waiter.fileno()
+            self._waiter.wake()
+        return self._waiter.fileno()
 
     def wait_until_current(self, timeout_s: float = 10.0) -> None:
         """Poll at least once, and until `is_current` is true, discarding the updates. Raises NoAnswer, and the errors
         of `poll`.
         """
-        deadline = time.monotonic() + timeout_s
-        while True:
-            self.poll()
-            if self._has_become_current(deadline, timeout_s):
-                return
-            self._link.wait(min(self._until_due_s(), deadline - time.monotonic()))
+        deadline, was_watched, self._is_watched = time.monotonic() + timeout_s, self._is_watched, True
+        try:
+            while True:
+                self.poll()
+                if self._has_become_current(deadline, timeout_s):
+                    return
+                self._reader.wait(deadline - time.monotonic())
+        finally:
+            self._is_watched = was_watched
 
     def close(self) -> None:
         """Close the streams; the books remain readable. In a forked child the parent's streams stay open."""
         was_closed, self._is_closed = self._is_closed, True
         if not was_closed and self._pid == os.getpid():
-            self._close_link()
+            self._close_reader()

@@ -22,7 +22,7 @@ class SimulatedReceiver(Receiver):
         self.books = Books() if books is None else books
         self._venue, self._market = venue, MarketReplica(FEED)
         self._blocks = 0
-        self._streams, self._is_closed = None, False
+        self._is_closed = False
 
     def poll(self) -> np.ndarray:
         """Apply the messages of the blocks committed since the last poll, and return them as an UPDATE array."""
@@ -35,6 +35,13 @@ class SimulatedReceiver(Receiver):
         heartbeat = self._market.heartbeat()
         self.books.take(heartbeat.data, heartbeat.offsets, heartbeat.lengths)
         return self.books.updates()
+
+    requests_sent = live_publishers = 0
+
+    @property
+    def is_current(self) -> bool:
+        """True after the first poll."""
+        return self.books.is_all_current
 
     @property
     def is_silent(self) -> bool:

@@ -2,7 +2,8 @@
 //!
 //! [`Builder`] turns the engine's events into public messages, [`Packetizer`] numbers them and packs them into packets,
 //! and [`Receiver`] rebuilds the books from packets, some of which may be lost. Both sides keep a [`Book`] that is fed
-//! only by public messages, so a receiver ends up with exactly the builder's state.
+//! only by public messages, so a receiver ends up with exactly the builder's state. A
+//! [`reader::FeedReader`] gets the packets from the publishers.
 #![forbid(unsafe_code)]
 
 pub mod bars;
@@ -26,6 +27,7 @@ mod loading;
 pub mod message;
 pub mod packet;
 mod publisher_state;
+pub mod reader;
 pub mod receiver;
 mod slab;
 pub mod snapshot;

@@ -47,4 +47,75 @@ pub const BARS_KEPT: usize = 512;
 /// Maximum bars per interval: [`BARS_KEPT`] for each of 1,000 active instruments. All seven intervals take 200 MB.
 pub const ALL_BARS_KEPT: usize = 512_000;
 
+/// Silence after which a publisher counts as lost. By default it sends at least every tenth of a second.
+pub const SILENCE_NS: i64 = 2_000_000_000;
+
+/// Silence after which a line counts as overrun, if the driver drops packets meanwhile.
+pub const OVERRUN_NS: i64 = 500_000_000;
+
+/// Interval at which a reader checks its lines.
+pub const CHECK_INTERVAL_NS: i64 = 500_000_000;
+
+/// Interval at which a reader checks a name lookup, until that ends or is slow.
+pub const LOOKUP_CHECK_NS: i64 = 2_000_000;
+
+/// Interval of a reader's polls while a live feed is incomplete, or while it is evicted.
+pub const RECOVERY_CHECK_NS: i64 = 10_000_000;
+
+/// Time after which a stream that was refused, or whose name is unknown, is tried again.
+pub const REOPEN_NS: i64 = 1_000_000_000;
+
+/// Maximum packets per batch. Threads that share the books wait for no more than one batch.
+pub const BATCH_PACKETS_MAX: usize = 256;
+
+/// Maximum batches per stream and poll, so that a reader that lags still serves its other streams.
+pub const POLLS_MAX: usize = 16;
+
+/// Buffered packets that one poll applies: a window of the feed. A longer poll would get the reader evicted.
+pub const DRAIN_PACKETS_MAX: usize = 2_048;
+
+/// Maximum messages in one response. A longer gap is requested in pages.
+pub const MESSAGES_PER_REQUEST_MAX: u64 = 262_144;
+
+/// Maximum gaps requested at a time: half of the requests that a publisher queues.
+pub const GAPS_MAX: usize = 32;
+
+/// Time without a response or progress after which a gap is requested again, from the next publisher that has it.
+pub const RETRY_NS: i64 = 100_000_000;
+
+/// The page of such a retry. It is short because a publisher that was only slow serves it after the first request.
+pub const RETRY_MESSAGES: u64 = 4_096;
+
+/// Time without a response after which a snapshot is requested again, from the next publisher.
+pub const SNAPSHOT_RETRY_NS: i64 = 1_000_000_000;
+
+/// Time without progress after which a gap is abandoned, while a publisher that has it is live.
+pub const GIVE_UP_NS: i64 = 3_000_000_000;
+
+/// The same for a reader without `gap_max` whose requests arrive. A publisher that serves too many others drops them.
+pub const BUSY_GIVE_UP_NS: i64 = 20 * GIVE_UP_NS;
+
+/// No more of the time between two polls counts towards giving up: the rest is the reader's own pause.
+pub const POLL_INTERVAL_MAX_NS: i64 = 250_000_000;
+
+/// A subscriber that holds the others up for this long is evicted at the driver's next timer check.
+pub const EVICTION_TIMEOUT_NS: i64 = 200_000_000;
+
+/// Time until the driver returns an evicted subscription. A reader closes it before, unless its process is stopped.
+pub const RESTING_TIMEOUT_NS: i64 = 1_000_000_000;
+
+/// An evicted reader rejoins once it has been polled for this long, without a pause of [`EVICTION_TIMEOUT_NS`].
+pub const REJOIN_STEADY_NS: i64 = 250_000_000;
+
+/// Any other reader rejoins after a delay, which doubles while it keeps being evicted.
+pub const REJOIN_DELAY_MIN_NS: i64 = 1_000_000_000;
+/// See [`REJOIN_DELAY_MIN_NS`].
+pub const REJOIN_DELAY_MAX_NS: i64 = 60_000_000_000;
+
+/// Notices that a reader keeps for a caller that does not take them.
+pub const NOTICES_MAX: usize = 64;
+
+/// Size limit of a received price history; enough for the maximum number of instruments.
+pub const PRICE_HISTORY_BYTES_MAX: usize = 1 << 30;
+
 const _: () = assert!(MESSAGE_BYTES_MAX < PACKET_BYTES_MAX / 8, "a packet holds several messages");

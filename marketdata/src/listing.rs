@@ -14,6 +14,13 @@ pub struct Terms {
     pub lot_size: Decimal,
 }
 
+impl Terms {
+    /// Returns the symbol without its padding; empty if a forged feed has sent one that is not text.
+    pub fn symbol(&self) -> &str {
+        std::str::from_utf8(&self.symbol).unwrap_or_default().trim_end_matches('\0')
+    }
+}
+
 /// The id that an instrument had before an amendment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Predecessor {

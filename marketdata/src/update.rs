@@ -2,10 +2,47 @@
 //! has the same layout.
 
 use crate::message::{EventPosition, Message, OptionalSide, Side};
+pub use engine::rows::NO_PRICE;
 use messages::*;
 
-/// Sentinel for an absent price.
-pub const NO_PRICE: i64 = i64::MIN;
+/// The kind of an update: the template id of its message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(u8)]
+#[non_exhaustive]
+pub enum UpdateKind {
+    /// The row holds no update.
+    Unknown = 0,
+    /// A snapshot has replaced the instrument's book, and earlier updates were missed. Discard any earlier state of it.
+    Snapshot = 81,
+    /// An instrument was listed, with an empty book.
+    InstrumentListed = 90,
+    /// An order has joined the back of the queue at its price.
+    OrderAdded = 91,
+    /// A resting order has traded.
+    OrderExecuted = 92,
+    /// An order displays less, and keeps its priority.
+    OrderReduced = 93,
+    /// An order has another price or quantity.
+    OrderReplaced = 94,
+    /// An iceberg shows its next slice.
+    OrderRefreshed = 95,
+    /// An order has left the book.
+    OrderDeleted = 96,
+    /// A level has other totals.
+    LevelChanged = 97,
+    /// A trade has happened.
+    Traded = 98,
+    /// A trade was voided.
+    TradeBroken = 99,
+    /// The trading phase has changed.
+    MarketPhase = 100,
+    /// An auction has ended.
+    AuctionResult = 101,
+    /// The indicative result of an auction has changed.
+    Indicative = 102,
+    /// The day's statistics have changed.
+    Statistics = 103,
+}
 
 /// One public message as a row. Fields that do not apply to its kind are 0.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -21,7 +58,7 @@ pub struct Update {
     pub order_id: u64,
     /// Trade id.
     pub trade_id: u64,
-    /// Price in ticks, or [`NO_PRICE`].
+    /// Price in ticks, or `NO_PRICE`.
     pub price: i64,
     /// Traded, displayed or level quantity in lots; for statistics, the volume.
     pub quantity: i64,
@@ -33,7 +70,7 @@ pub struct Update {
     pub instrument: u32,
     /// Number of orders on a level.
     pub orders: u32,
-    /// Template id of the message; 81 if a snapshot has replaced the instrument's book.
+    /// An `UpdateKind`.
     pub kind: u8,
     /// 1 buy, 2 sell; for a trade, the aggressor's side.
     pub side: u8,
@@ -46,6 +83,30 @@ pub struct Update {
 const _: () = assert!(size_of::<Update>() == 80);
 
 impl Update {
+    /// Returns the update's kind.
+    #[inline]
+    pub fn kind(&self) -> UpdateKind {
+        use UpdateKind::*;
+        const KINDS: [UpdateKind; 15] = [
+            Snapshot,
+            InstrumentListed,
+            OrderAdded,
+            OrderExecuted,
+            OrderReduced,
+            OrderReplaced,
+            OrderRefreshed,
+            OrderDeleted,
+            LevelChanged,
+            Traded,
+            TradeBroken,
+            MarketPhase,
+            AuctionResult,
+            Indicative,
+            Statistics,
+        ];
+        KINDS.into_iter().find(|kind| *kind as u8 == self.kind).unwrap_or(Unknown)
+    }
+
     /// Creates the row for a loaded snapshot.
     pub fn of_snapshot(number: u64, position: &EventPosition) -> Self {
         Self { kind: snapshot_packet_codec::SBE_TEMPLATE_ID as u8, ..Self::at(number, position) }

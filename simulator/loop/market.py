@@ -1,15 +1,16 @@
 """The public feed of a host, for the receivers of a program in virtual time."""
 
+import math
 from asyncio import CancelledError
 
 import numpy as np
 
 from seriatim.marketdata import Books, MarketReplica
-from seriatim.marketdata.line import SILENCE_S
 from seriatim.simulator.loop.scheduler import Scheduler
 from seriatim.simulator.receiver import FEED
 
 BLOCKS_PER_READ = 4_096
+SILENCE_NS = 2_000_000_000
 BYTE, INT64 = np.dtype(np.uint8), np.dtype(np.int64)
 
 
@@ -69,8 +70,29 @@ class Line:
 
     @property
     def is_live(self) -> bool:
-        """False once nobody has read for `SILENCE_S`. A task that waits on a real line reads its heartbeats."""
-        return self.is_open and (self._waiting_tasks > 0 or self._now_ns() - self._heard_ns <= SILENCE_S * 1e9)
+        """False once nobody has read for `SILENCE_NS`. A task that waits on a real line reads its heartbeats."""
+        return self.is_open and (self._waiting_tasks > 0 or self._now_ns() - self._heard_ns <= SILENCE_NS)
+
+    requests_sent = 0
+
+    @property
+    def live_publishers(self) -> int:
+        return int(self.is_live)
+
+    @property
+    def is_silent(self) -> bool:
+        return not self.is_live
+
+    @property
+    def lag_s(self) -> float:
+        return 0.0 if self.is_live else math.inf
+
+    @property
+    def is_current(self) -> bool:
+        return self._books.is_all_current and self.is_live
+
+    def explain(self, channels: str) -> str:
+        return f"no market data was received on {channels}"
 
     @property
     def is_drained(self) -> bool:

@@ -5,6 +5,7 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
+from typing import NamedTuple
 
 import numpy as np
 
@@ -23,6 +24,7 @@ from tests.waiting import wait_for
 
 INSTRUMENT = 1
 UNKNOWN_ORDER_ID = 1 << 62
+SILENCE_S = LAG_MAX_S = 2.0
 PUBLISHER_LIMIT_TYPE_ID = 1
 """Type id of the Aeron counter that a driver keeps for each publication."""
 
@@ -111,6 +113,31 @@ def market(folder: Path, aeron_dir: str | None, *options: str) -> Iterator[Publi
         engine = Engine()
         engine.execute_bytes(client.session, instrument().encode())
         yield PublishingVenue(node, publisher, client, engine)
+
+
+class LineState(NamedTuple):
+    """One of a receiver's open lines. A line that replaces another has a new serial number."""
+
+    serial: int
+    next_number: int
+    is_evicted: bool
+    request_streams: int
+
+
+def lines_of(receiver: Receiver) -> list[LineState]:
+    return [LineState(*line) for line in receiver._reader.lines()]
+
+
+class LossyBooks(Books):
+    """Books that can lose a batch of public messages."""
+
+    loses_next = False
+
+    def take(self, data: np.ndarray, offsets: np.ndarray, lengths: np.ndarray, source: int = 0) -> None:
+        if self.loses_next and source == 0 and lengths.max() > 100:  # more than heartbeats
+            self.loses_next = False
+        else:
+            super().take(data, offsets, lengths, source)
 
 
 class Listener:

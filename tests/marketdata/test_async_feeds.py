@@ -16,7 +16,7 @@ import numpy as np
 import pytest
 
 from seriatim import follow, follow_async
-from seriatim.aeron import Aeron
+from seriatim.aeron import AeronError, CncFile
 from seriatim.engine import CancelOrder
 from seriatim.errors import ConfigError, Disconnected, NoAnswer, UsedAfterFork
 from seriatim.journal import JournalClosed
@@ -25,6 +25,7 @@ from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.services import RecorderProcess
 from tests.bus.bus_help import suspended
 from tests.marketdata.market_help import UNKNOWN_ORDER_ID, PublishingVenue, assert_same, market
+from tests.marketdata.test_market_reconnect import HEARTBEAT_TYPE_ID
 from tests.waiting import TIMEOUT_S, wait_for
 
 
@@ -125,17 +126,11 @@ def test_a_follower_loses_no_command_to_cancellations(venue: PublishingVenue, so
 
 
 @pytest.mark.system
-def test_a_receiver_reports_a_lost_driver_and_reconnects_off_the_loop(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
-    calls_on_loop, calls = [], []
-
-    def watch(name: str) -> None:
-        original = getattr(Aeron, name)
-
-        def watched(*args: Any, **kwargs: Any) -> Any:
-            (calls_on_loop if threading.current_thread() is threading.main_thread() else calls).append(name)
-            return original(*args, **kwargs)
-
-        patch.setattr(Aeron, name, watched)
+def test_a_receiver_reports_a_lost_driver_and_reconnects_off_the_loop(tmp_path: Path):
+    def has_client() -> bool:
+        with suppress(AeronError, OSError), CncFile(venue.venue.aeron_dir) as file:
+            return any("seriatim-receiver" in counter.label for counter in file.counters.find(HEARTBEAT_TYPE_ID))
+        return False
 
     async def main() -> None:
         async with asyncio.timeout(2 * TIMEOUT_S), AsyncReceiver(aeron_dir=venue.venue.aeron_dir) as receiver:
@@ -143,15 +138,12 @@ def test_a_receiver_reports_a_lost_driver_and_reconnects_off_the_loop(tmp_path: 
             venue.venue.kill()  # and its embedded driver
             assert len(await anext(receiver)) == 0
             assert not receiver.is_current
-            await asyncio.to_thread(venue.venue.start)
+            venue.venue.start()
+            wait_for(has_client)  # the loop is blocked meanwhile
             await check_receives_everything(receiver, venue, lambda: trade_in_bursts(venue))
 
-    with market(tmp_path, None) as venue, monkeypatch.context() as patch:
-        for name in ("__init__", "add_subscription", "add_exclusive_publication", "close"):
-            watch(name)
+    with market(tmp_path, None) as venue:
         asyncio.run(main())
-    assert "close" in calls
-    assert calls_on_loop == []
 
 
 @pytest.fixture(params=["receiver", "follower"])

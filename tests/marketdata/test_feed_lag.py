@@ -17,10 +17,9 @@ from seriatim.journal.storage.sync_marker import IN_SYNC_S, mark_in_sync
 from seriatim.marketdata import Publisher, PublisherChannels, PublisherConfig, Receiver
 from seriatim.marketdata.journal_probe import JournalProbe
 from seriatim.marketdata.settings import MARKET_STREAM
-from seriatim.marketdata.streams import LAG_MAX_S
 from seriatim.schemas import MarketPacket
 from seriatim.venue.supervisor.helpers import free_port
-from tests.marketdata.market_help import publisher_counters
+from tests.marketdata.market_help import LAG_MAX_S, publisher_counters
 from tests.recorder.recorder_help import make_journal
 from tests.recorder.test_live_follower import live_venue
 from tests.waiting import wait_for
@@ -108,8 +107,13 @@ def test_books_are_not_current_while_late_messages_keep_arriving(feed: Feed):
             assert receiver.lag_s >= LAG_MAX_S
             assert not receiver.is_current
             assert gateway.book(b"OAK", 1) is None
-            with patch.object(Receiver, "is_silent", False), pytest.raises(NoAnswer, match="lags"):
-                receiver.wait_until_current(0)
+
+            def reason() -> str:
+                with pytest.raises(NoAnswer) as raised:
+                    receiver.wait_until_current(0)
+                return str(raised.value)
+
+            feed.run_until(lambda: "lags" in reason())
         feed.run_until(lambda: receiver.is_current and gateway.book(b"OAK", 1))
         assert receiver.feed_state.next_number == feed.publishers[0].next_number
 

@@ -18,7 +18,6 @@ from seriatim.client import Client
 from seriatim.engine import NewOrder, ReduceOrder, SetPhase
 from seriatim.errors import FeedChanged, NoAnswer, NodeFailed
 from seriatim.marketdata import Indication, Receiver, UpdateKind
-from seriatim.marketdata.line import subscriber_channel
 from seriatim.marketdata.outbox import publisher_channel
 from seriatim.marketdata.settings import MARKET_STREAM, REQUEST_STREAM
 from seriatim.marketdata.snapshot_cycle import SnapshotCycle
@@ -29,8 +28,10 @@ from seriatim.venue.supervisor.services import PublisherProcess
 from tests.bus.bus_help import SMALL_SEGMENTS, instrument
 from tests.marketdata.market_help import (
     Listener,
+    LossyBooks,
     PublishingVenue,
     assert_same,
+    lines_of,
     market,
     publisher_counters,
     wait_for_old_streams,
@@ -143,7 +144,7 @@ def test_a_current_receiver_leaves_the_snapshot_cycle_and_returns_if_its_request
     tmp_path: Path, aeron_dir: str, uri: str
 ):
     address, unserved = (f"127.0.0.1:{port}" for port in free_ports(2))
-    channel = uri.format(address)
+    channel, books = uri.format(address), LossyBooks()
 
     def packets_per_s() -> float:
         before, started_at = publisher_counters(aeron_dir)["packets sent"], time.monotonic()
@@ -152,15 +153,13 @@ def test_a_current_receiver_leaves_the_snapshot_cycle_and_returns_if_its_request
 
     with (
         market(tmp_path, aeron_dir, "--channel", channel, "--snapshot-interval", "0.02") as venue,
-        Receiver(channel, requests=f"aeron:udp?endpoint={unserved}", aeron_dir=aeron_dir) as receiver,
+        Receiver(channel, requests=f"aeron:udp?endpoint={unserved}", aeron_dir=aeron_dir, books=books) as receiver,
     ):
         venue.trade(3_000)
         venue.check(receiver)
         wait_for(lambda: packets_per_s() < 20)  # heartbeats
+        books.loses_next = True
         venue.trade(100, seed=2)
-        lost = []
-        messages = receiver._streams.lines[0]._messages
-        wait_for(lambda: messages.poll(lambda data, _: lost.append(len(data))) and max(lost) > 100)
         venue.check(receiver)
         assert receiver.feed_state.counts["skipped"] > 0
 
@@ -216,17 +215,17 @@ def test_a_stalled_subscriber_is_evicted_and_rejoins_whatever_its_driver_s_timeo
     uri, hour_ns = uri.format(port=free_port()), 3_600 * 10**9
     timeouts = {"untethered_window_limit_timeout_ns": hour_ns, "untethered_resting_timeout_ns": hour_ns}
     with MediaDriver(**DRIVER_SETTINGS, **timeouts) as driver, Aeron(driver) as aeron:
-        stalled, reading = (aeron.add_subscription(subscriber_channel(uri), MARKET_STREAM) for _ in range(2))
+        stalled, reading = (Receiver(uri, aeron_dir=driver.dir) for _ in range(2))
         publication = aeron.add_exclusive_publication(publisher_channel(uri), MARKET_STREAM)
-        wait_for(lambda: stalled.is_connected and reading.is_connected)
 
         def send_and_read() -> int:
             position = publication.offer(bytes(1_000))
-            reading.poll(lambda *_: None)
+            reading.poll()
             return position
 
-        wait_for(lambda: send_and_read() > 256 << 10)
-        wait_for(lambda: send_and_read() > 0 and stalled.poll(lambda *_: None))
+        with stalled, reading:
+            wait_for(lambda: send_and_read() > 256 << 10 and lines_of(stalled)[0].is_evicted)
+            wait_for(lambda: [send_and_read(), stalled.poll(), stalled.feed_state.counts["malformed"]][-1])
 
 
 def test_the_first_snapshot_cycle_runs_at_once_and_reads_no_book_without_a_subscriber(aeron_dir: str):
@@ -283,20 +282,20 @@ def request(
 
 
 @pytest.mark.system
-def test_wait_until_current_polls_even_if_already_current(
-    tmp_path: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
-):
-    monkeypatch.setattr("seriatim.marketdata.streams.SILENCE_S", 3_600.0)  # it stays current without a poll
-    monkeypatch.setattr("seriatim.marketdata.base_receiver.LAG_MAX_S", 3_600.0)
+def test_wait_until_current_polls_even_if_already_current(tmp_path: Path, aeron_dir: str):
     with market(tmp_path, aeron_dir) as venue, Receiver(aeron_dir=aeron_dir) as receiver:
-        venue.check(receiver)
-        before = receiver.feed_state.next_number
-        venue.client.call(NewOrder(1, 1, Side.BUY, 3, 100))
-        number = venue.next_number()
-        assert number > before
-        assert receiver.is_current
-        receiver.wait_until_current()
-        assert receiver.feed_state.next_number == number
+
+        def was_current_without_the_last_order() -> bool:
+            """False if a stall of the machine has let the books go stale first."""
+            venue.check(receiver)
+            before = receiver.feed_state.next_number
+            venue.trade(10, seed=venue.next_id)
+            number, was_current = venue.next_number(), receiver.is_current
+            receiver.wait_until_current()
+            assert receiver.feed_state.next_number == number or not was_current
+            return was_current and number > before
+
+        wait_for(was_current_without_the_last_order)
 
 
 @pytest.mark.system

@@ -10,8 +10,8 @@ import pytest
 
 from seriatim.journal import EventLogDamaged, JournalFull
 from seriatim.marketdata import Publisher, PublisherConfig, Receiver
-from seriatim.marketdata.line import SILENCE_S
 from seriatim.recorder.event_log import EventLogWriter
+from tests.marketdata.market_help import SILENCE_S
 from tests.recorder.recorder_help import make_journal
 from tests.waiting import wait_for
 

@@ -4,7 +4,6 @@ import pytest
 
 from seriatim._common.limits import DRIVER_SETTINGS
 from seriatim.aeron import Aeron, MediaDriver
-from seriatim.marketdata import line
 from seriatim.marketdata.outbox import publisher_channel
 from seriatim.marketdata.send_progress import BEHIND_S, RECOVERED_S, SendBacklog, SendProgress
 from seriatim.marketdata.settings import MARKET_STREAM
@@ -29,17 +28,6 @@ def test_a_sender_that_waits_for_its_receivers_is_never_behind():
     assert {backlog.sample(now, now, position=WINDOW + now, sent=1_000, limit=1_100) for now in range(10)} == {None}
 
 
-@pytest.mark.parametrize(
-    ("kernel_bytes", "own", "window"),
-    [(212_992, "", None), (1 << 30, "", 2 << 20), (1 << 20, "", 1 << 20), (1 << 30, "|rcv-wnd=64k", 64 << 10)],
-)
-def test_a_receiver_takes_the_window_that_the_kernel_can_buffer(tmp_path, monkeypatch, kernel_bytes, own, window):
-    (limit := tmp_path / "rmem_max").write_text(f"{kernel_bytes}\n")
-    monkeypatch.setattr(line, "RECEIVE_BUFFER_LIMIT", limit)
-    channel = line.subscriber_channel(f"aeron:udp?control=127.0.0.1:1{own}")
-    assert channel.parameters.get("receiver_window_bytes") == window
-
-
 @pytest.mark.system
 def test_the_drivers_counters_show_a_receiver_that_does_not_read():
     control = f"aeron:udp?control=127.0.0.1:{free_port()}"
@@ -47,7 +35,7 @@ def test_the_drivers_counters_show_a_receiver_that_does_not_read():
         publication = aeron.add_exclusive_publication(
             publisher_channel(f"{control}|control-mode=dynamic"), MARKET_STREAM
         )
-        subscription = aeron.add_subscription(line.subscriber_channel(f"{control}|rcv-wnd=128k"), MARKET_STREAM)
+        subscription = aeron.add_subscription(f"{control}|endpoint=127.0.0.1:0|rcv-wnd=128k", MARKET_STREAM)
         wait_for(lambda: publication.is_connected and subscription.is_connected)
         progress = SendProgress(aeron, publication, lambda: 1, lambda: pytest.fail("it has asked for back pressure"))
         while publication.position < WINDOW:

@@ -3,7 +3,7 @@
 import shutil
 import time
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import Any
 from unittest.mock import patch
@@ -22,19 +22,18 @@ from seriatim.marketdata import (
     PublisherChannels,
     PublisherConfig,
     Receiver,
-    line,
-    recovery,
-    streams,
 )
 from seriatim.marketdata.price_history import HistoryReceiver
-from seriatim.marketdata.recovery import GIVE_UP_S
 from seriatim.marketdata.replica import find_packets
+from seriatim.marketdata.request_service import RequestService
 from seriatim.marketdata.settings import feed_of
 from seriatim.schemas import Side
 from seriatim.venue.supervisor.helpers import free_port
 from tests.command_line import run_main
 from tests.recorder.recorder_help import make_journal
-from tests.waiting import TIMEOUT_S, wait_for
+from tests.waiting import wait_for
+
+GIVE_UP_S = 3.0
 
 
 @pytest.fixture(scope="module")
@@ -106,11 +105,10 @@ def test_a_gap_is_filled_by_the_other_publisher_if_one_fails(
     else:
         channels[failing] = PublisherChannels(channels[failing].channel, f"aeron:udp?endpoint=127.0.0.1:{free_port()}")
     with Receiver(publishers=channels, books=books, aeron_dir=aeron_dir) as receiver:
-        # A gap is skipped at once if the only publisher seen so far refuses it.
-        with patch.object(recovery.GapRecovery, "poll"):
+        # A gap is skipped at once if the only publisher seen so far refuses it, so none serves before both are seen.
+        with patch.object(RequestService, "poll", return_value=False):
             run_until(lambda: receiver.live_publishers == 2, receiver, *publishers)
-        with patch.object(recovery, "GIVE_UP_S", TIMEOUT_S):
-            numbers = run_until(lambda: receiver.is_current, receiver, *publishers)
+        numbers = run_until(lambda: receiver.is_current, receiver, *publishers)
         assert numbers == list(range(first_missing, good.next_number))
         assert receiver.feed_state.counts["skipped"] == 0
 
@@ -169,10 +167,17 @@ def test_a_publisher_of_another_feed_is_ignored_until_it_is_the_only_one(publish
     other._market.begin_feed(time.time_ns())
     with Receiver(publishers=channels_of(publishers), aeron_dir=aeron_dir) as receiver:
         run_until(lambda: receiver.live_publishers, receiver, own)
-        # A pause of this thread silences both publishers, and the other's packet may be the first to arrive after it.
-        with patch.object(streams, "SILENCE_S", TIMEOUT_S), patch.object(line, "SILENCE_S", TIMEOUT_S):
-            run_until(lambda: receiver.is_current and receiver.feed_state.counts["foreign"] > 2, receiver, own, other)
-            assert (receiver.feed_state.next_number, receiver.live_publishers) == (own.next_number, 1)
+
+        def ignores_the_other() -> bool:
+            """A pause of this thread silences both publishers, and the other's packet may be the first after it."""
+            own.do_work()
+            other.do_work()
+            with suppress(FeedChanged):
+                receiver.poll()
+            return receiver.is_current and receiver.feed_state.counts["foreign"] > 2 and receiver.live_publishers == 1
+
+        wait_for(ignores_the_other)
+        assert receiver.feed_state.next_number == own.next_number
         with pytest.raises(FeedChanged):
             run_until(lambda: False, receiver, other)
 

@@ -6,6 +6,8 @@ from repository import text, written
 
 from seriatim._common import limits
 from seriatim.gateways.http import idempotency, schema, session_loader, settings
+from seriatim.marketdata import outbox
+from seriatim.marketdata import settings as feed_settings
 
 HEADERS = [path for path in written(".h") if path.startswith("native/include/seriatim/")]
 COMMON = "native/include/seriatim/common.h"
@@ -68,6 +70,16 @@ def test_idempotency_keys_have_the_same_limits_in_python_and_rust():
     for name in ("IDEMPOTENCY_KEYS_DEFAULT", "IDEMPOTENCY_KEYS_MIN", "IDEMPOTENCY_KEYS_MAX"):
         assert getattr(limits, name) == rust[name], name
     assert f"KEY_LIFE_NS: i64 = {limits.KEY_LIFE_S * 10**9:_};" in text("engine/src/logic.rs")
+
+
+def test_publishers_and_receivers_have_the_same_limits_and_streams():
+    sources = text("marketdata/src/limits.rs") + text("marketdata/src/reader/transport.rs")
+    constants = re.findall(r"^(?:pub const|   ) (\w+)(?:: \w+)? = ([\d_]+)[;,]", sources, re.MULTILINE)
+    rust, python = {name: int(value) for name, value in constants}, vars(feed_settings) | vars(outbox)
+    for name in ("MESSAGES_PER_REQUEST_MAX", "EVICTION_TIMEOUT_NS", "RESTING_TIMEOUT_NS", "REQUEST_STREAM"):
+        assert python[name] == rust[name], name
+    for name, stream in {"MARKET": "Messages", "SNAPSHOT": "Snapshots", "HISTORY": "History"}.items():
+        assert python[f"{name}_STREAM"] == rust[stream], name
 
 
 def test_the_http_gateway_has_the_same_limits_in_python_and_rust():

@@ -96,6 +96,22 @@ pub struct aeron_subscription_constants_t {
     pub channel_status_indicator_id: i32,
 }
 
+/// The fields of its `frame` come first.
+#[repr(C, packed(4))]
+pub struct aeron_header_values_t {
+    pub frame_length: i32,
+    pub version: i8,
+    pub flags: u8,
+    pub frame_type: i16,
+    pub term_offset: i32,
+    pub session_id: i32,
+    pub stream_id: i32,
+    pub term_id: i32,
+    pub reserved_value: i64,
+    pub initial_term_id: i32,
+    pub position_bits_to_shift: usize,
+}
+
 #[repr(C, packed(4))]
 pub struct aeron_publication_error_values_t {
     pub registration_id: i64,
@@ -161,6 +177,7 @@ unsafe extern "C" {
     pub fn aeron_subscription_is_closed(subscription: *mut aeron_subscription_t) -> bool;
     pub fn aeron_subscription_close(subscription: *mut aeron_subscription_t, on_complete: aeron_notification_t, clientd: *mut c_void) -> c_int;
     pub fn aeron_header_position_bits_to_shift(header: *mut aeron_header_t) -> usize;
+    pub fn aeron_header_values(header: *mut aeron_header_t, values: *mut aeron_header_values_t) -> c_int;
     pub fn aeron_header_context(header: *mut aeron_header_t) -> *mut c_void;
     pub fn aeron_header_position(header: *mut aeron_header_t) -> i64;
 

@@ -48,6 +48,11 @@ pub struct AeronClient {
 impl AeronClient {
     /// Connects to the driver in `dir`. The error says why that is not possible now.
     pub fn connect(dir: &Path) -> Result<Self, String> {
+        Self::connect_as(dir, c"seriatim-client")
+    }
+
+    /// Like [`Self::connect`], with the name that the driver's counters show.
+    pub fn connect_as(dir: &Path, name: &CStr) -> Result<Self, String> {
         let absent = || format!("no media driver in {}; start a node, or `seriatim driver`", dir.display());
         let path = CString::new(dir.as_os_str().as_bytes()).map_err(|_| absent())?;
         let cnc_inode = live_cnc_inode(dir).map_err(|error| match error.kind() {
@@ -80,7 +85,7 @@ impl AeronClient {
         let is_started = unsafe {
             aeron_context_init(&raw mut client.context) >= 0
                 && aeron_context_set_dir(client.context, path.as_ptr()) >= 0
-                && aeron_context_set_client_name(client.context, c"seriatim-client".as_ptr()) >= 0
+                && aeron_context_set_client_name(client.context, name.as_ptr()) >= 0
                 && aeron_context_set_driver_timeout_ms(client.context, DRIVER_TIMEOUT_MS) >= 0
                 && aeron_context_set_use_conductor_agent_invoker(client.context, true) >= 0
                 && aeron_context_set_error_handler(client.context, ignore_error, null_mut()) >= 0

@@ -4,5 +4,6 @@
 mod aeron_client;
 mod checked_lock;
 pub mod connection;
+pub mod feed;
 pub mod shared;
 pub mod transport;

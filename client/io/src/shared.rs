@@ -26,6 +26,18 @@ pub type AeronLink = Link<AeronTransport>;
 /// The number of forks between the first process and this one.
 static FORKS: AtomicU64 = AtomicU64::new(0);
 
+/// Returns [`FORKS`], which counts from the first call on.
+#[inline]
+pub(crate) fn forks() -> u64 {
+    extern "C" fn count_fork() {
+        FORKS.fetch_add(1, Ordering::Relaxed);
+    }
+    static REGISTER_FORK_HANDLER: Once = Once::new();
+    // SAFETY: the handler is async-signal-safe.
+    REGISTER_FORK_HANDLER.call_once(|| _ = unsafe { libc::pthread_atfork(None, None, Some(count_fork)) });
+    FORKS.load(Ordering::Relaxed)
+}
+
 /// A handle to a link. Dropping the last one closes the link without waiting.
 #[derive(Clone)]
 pub struct SharedLink(Arc<Shared>);
@@ -88,18 +100,12 @@ impl Drop for Guard<'_> {
 impl SharedLink {
     /// Creates a closed link.
     pub fn new(config: Config, channels: Channels) -> Self {
-        extern "C" fn count_fork() {
-            FORKS.fetch_add(1, Ordering::Relaxed);
-        }
-        static REGISTER_FORK_HANDLER: Once = Once::new();
-        // SAFETY: the handler is async-signal-safe.
-        REGISTER_FORK_HANDLER.call_once(|| _ = unsafe { libc::pthread_atfork(None, None, Some(count_fork)) });
         let mut link = Link::new(config, AeronTransport::new(channels.aeron_dir.clone()));
         link.transport.set_channels(&channels);
         let (waiters, read_waiters, parked_conductor, turn) = Default::default();
         let state =
             ManuallyDrop::new(Mutex::new(State { link, waiters, read_waiters, parked_conductor, generation: 0 }));
-        Self(Arc::new(Shared { state, start: Instant::now(), forks: FORKS.load(Ordering::Relaxed), turn }))
+        Self(Arc::new(Shared { state, start: Instant::now(), forks: forks(), turn }))
     }
 
     /// Returns the time on the link's clock.

@@ -79,24 +79,6 @@ impl Gate {
         if self.state.fetch_or(CLOSED, Ordering::AcqRel) & !CLOSED == 0 { self.release() } else { 0 }
     }
 
-    /// Makes a subscription close itself when it has lost its last image, even if nobody polls it.
-    pub fn close_on_loss(self: &Arc<Self>) {
-        if let (Resource::Subscription(_), Ok(_guard)) = (self.resource, self.enter())
-            && self.owns_inbox.load(Ordering::Acquire)
-        {
-            // SAFETY: the flag shows that the reference is still held, and this call is inside the gate.
-            unsafe { &*self.inbox_pointer }.closes.get_or_init(|| Arc::downgrade(self));
-        }
-    }
-
-    /// Closes the gate on another thread, because that may release the client too, which waits for its conductor. If
-    /// no thread can be started, the gate stays open.
-    pub(super) fn close_from_conductor(self: Arc<Self>) {
-        if self.state.load(Ordering::Acquire) & CLOSED == 0 {
-            let _ = std::thread::Builder::new().spawn(move || self.close());
-        }
-    }
-
     fn release(&self) -> i32 {
         if self.released.swap(true, Ordering::AcqRel) {
             return 1;

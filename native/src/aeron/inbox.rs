@@ -5,9 +5,8 @@
 use std::collections::VecDeque;
 use std::ffi::{CStr, c_char, c_int, c_void};
 use std::sync::atomic::{AtomicI32, Ordering};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
+use std::sync::{Arc, Mutex, PoisonError};
 
-use super::gate::Gate;
 use aeron_io::sys::*;
 
 /// Older events are dropped beyond this many, so that a recurring error cannot exhaust memory.
@@ -34,9 +33,6 @@ const UNAVAILABLE_IMAGE: i32 = 3;
 pub struct Inbox {
     events: Mutex<VecDeque<Report>>,
     pending: AtomicI32,
-    images: AtomicI32,
-    /// The subscription to close when it has lost its last image.
-    pub(super) closes: OnceLock<Weak<Gate>>,
 }
 
 impl Inbox {
@@ -194,9 +190,7 @@ pub unsafe extern "C" fn seriatim_on_available_image(
     image: *mut aeron_image_t,
 ) {
     // SAFETY: `inbox` is live.
-    let inbox = unsafe { &*inbox.cast::<Inbox>() };
-    inbox.put(image_event(AVAILABLE_IMAGE, image));
-    inbox.images.fetch_add(1, Ordering::Relaxed);
+    unsafe { &*inbox.cast::<Inbox>() }.put(image_event(AVAILABLE_IMAGE, image));
 }
 
 /// An `aeron_on_unavailable_image_t`.
@@ -210,13 +204,7 @@ pub unsafe extern "C" fn seriatim_on_unavailable_image(
     image: *mut aeron_image_t,
 ) {
     // SAFETY: `inbox` is live.
-    let inbox = unsafe { &*inbox.cast::<Inbox>() };
-    inbox.put(image_event(UNAVAILABLE_IMAGE, image));
-    if inbox.images.fetch_sub(1, Ordering::Relaxed) == 1
-        && let Some(gate) = inbox.closes.get().and_then(Weak::upgrade)
-    {
-        gate.close_from_conductor();
-    }
+    unsafe { &*inbox.cast::<Inbox>() }.put(image_event(UNAVAILABLE_IMAGE, image));
 }
 
 /// An `aeron_log_func_t` that discards the text.

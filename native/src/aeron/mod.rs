@@ -10,7 +10,6 @@ mod fragments;
 mod frame;
 mod gate;
 mod images;
-mod in_place;
 mod inbox;
 mod offer;
 mod poller;
@@ -18,5 +17,4 @@ mod resource;
 mod waking;
 
 pub use gate::Gate;
-pub use in_place::poll_in_place;
 pub use offer::NativePublication;

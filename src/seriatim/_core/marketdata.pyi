@@ -1,14 +1,20 @@
-from typing import Self, TypeAlias, TypedDict, final, type_check_only
+from collections.abc import Callable
+from typing import Literal, Self, TypeAlias, TypedDict, final, type_check_only
 
 import numpy as np
 from typing_extensions import Buffer
 
 from seriatim._core.replica import Replica
+from seriatim._core.waiter import Waiter
 
-__all__ = ["Books", "LineReader", "Market", "close_on_loss", "find_packets", "poll_current"]
+__all__ = ["Books", "Market", "Reader", "find_packets"]
 
 _Bounds: TypeAlias = tuple[bytearray, bytearray]
 """The memory of two int64 arrays: the offsets and the lengths of packets."""
+_Channels: TypeAlias = tuple[str, str | None, str | None]
+"""The channels of a line: those of the feed, of the requests and of the responses."""
+_Take: TypeAlias = Callable[[bytearray, bytearray, bytearray, int], None]
+"""Applies packets in a reader's place. It gets the data, the bounds, and the source."""
 
 @type_check_only
 class _State(TypedDict):
@@ -35,31 +41,42 @@ class _Day(TypedDict):
     indication: tuple[int, int, int] | None
 
 @final
-class LineReader:
-    """The pollers of a receiver's line, by address, and the position of its publisher. The pollers must outlive it."""
+class Reader:
+    """A receiver's feed reader over Aeron. `seriatim.marketdata.Receiver` documents the properties."""
 
-    def __new__(cls, messages: int) -> Self: ...
-    def set_messages(self, poller: int) -> None: ...
-    def set_responses(self, poller: int | None) -> None: ...
-    def set_snapshots(self, poller: int | None) -> None: ...
-    def add_session(self, session_id: int) -> bool:
-        """Let `poll_current` apply this Aeron session's packets. Return True if the session is new."""
-    def note(self, packets: tuple[np.ndarray, np.ndarray, np.ndarray], books: Books, now: float) -> None:
-        """Take the position and the lag from packets that the caller has applied to `books` itself."""
-    def note_empty(self) -> None:
-        """Record that the caller has found no more packets."""
+    def __new__(cls, books: Books, aeron_dir: str, gap_max: int | None) -> Self: ...
+    def connect(self, channels: list[_Channels], waiter: Waiter) -> None:
+        """Block until the first lines are open. `waiter` becomes the descriptor. Raises ConfigError."""
+    def set_channels(self, channels: list[_Channels]) -> None: ...
+    def poll(
+        self, take: _Take | None, announces: bool
+    ) -> list[tuple[Literal["skipped", "driver lost", "driver found"], str, str]] | None:
+        """Apply the received packets. If it `announces`, the descriptor is unreadable until the next packet. Return the
+        notices, if any, with the channel and the reason of a skipped publisher. Raises FeedChanged.
+        """
+    def arm(self) -> None:
+        """After a poll that announces: make the descriptor readable when the next is due."""
+    def wait(self, timeout_s: float) -> None:
+        """After a poll that announces: block until the next is due, or a signal arrives."""
+    def poll_history(self) -> bytearray | None: ...
+    def end_history(self) -> None: ...
+    def close(self) -> None: ...
+    def lines(self) -> list[tuple[int, int, bool, int]]:
+        """For each open line: its index, its publisher's next number, whether it is evicted, and the number of request
+        streams that it has had.
+        """
     @property
-    def next_number(self) -> int: ...
+    def requests_sent(self) -> int: ...
     @property
-    def received_at(self) -> float: ...
-
-def close_on_loss(gate_address: int) -> None:
-    """Make a subscription close itself when it has lost its last image. That needs neither a poll nor the GIL."""
-
-def poll_current(books: Books, lines: list[LineReader], now: float) -> tuple[int, int] | None:
-    """Apply the lines' public messages, drop their snapshots, and return `books.received`. Return None if the books are
-    not current afterwards, or a stream has anything else, which is left for the caller to poll.
-    """
+    def live_publishers(self) -> int: ...
+    @property
+    def is_silent(self) -> bool: ...
+    @property
+    def lag_s(self) -> float: ...
+    @property
+    def is_current(self) -> bool: ...
+    def explain(self, channels: str) -> str:
+        """Return the reason why the books are not current."""
 
 @final
 class Books:
@@ -73,18 +90,11 @@ class Books:
     def updates(self) -> bytearray: ...
     def gaps(self, count_max: int) -> list[tuple[int, int]]: ...
     def skip_gap(self) -> None: ...
-    def require_proof(self) -> None:
-        """Count the last message as missing, so that a new publisher must repeat it before more is applied."""
-
     def enable_arbitration(self) -> None:
         """Expect packets from several publishers, any of which may lag or carry another feed."""
 
     def enable_stepping(self) -> None: ...
     def step(self) -> bool: ...
-    def set_drain_budget(self, packets: int | None) -> None: ...
-    def drain(self) -> bool:
-        """Apply buffered packets within the budget. Return True if that is used up."""
-
     def state(self) -> _State: ...
     @property
     def is_all_current(self) -> bool: ...
@@ -95,9 +105,6 @@ class Books:
     @property
     def received(self) -> tuple[int, int]:
         """The numbers of packets from this feed and from others."""
-    @property
-    def lag_s(self) -> float:
-        """The lag of the position, by the packets that lines have noted; infinite if it is unknown."""
     @property
     def ended_request(self) -> tuple[int, int]:
         """The correlation id and the reason of the last request that has ended; zeros if none has."""

@@ -22,7 +22,7 @@ from seriatim.venue.supervisor.node import SupervisedNode
 from seriatim.venue.supervisor.services import PublisherProcess, RecorderProcess
 from tests.bus.bus_help import SMALL_SEGMENTS, external_driver, instrument, order
 from tests.gateways.networks import DESK, DESK_HOST, VENUE, VENUE_HOST, machines
-from tests.marketdata.market_help import Listener, PublishingVenue
+from tests.marketdata.market_help import Listener, LossyBooks, PublishingVenue, lines_of
 from tests.recorder.recorder_help import take_until
 from tests.waiting import TIMEOUT_S, wait_for
 
@@ -119,23 +119,20 @@ def test_a_client_and_a_follower_lose_nothing_with_their_mappings(desk: Desk):
 
 
 def test_a_receiver_recovers_missed_messages_before_and_after_it_loses_its_mappings(desk: Desk):
-    with Receiver(FEED, requests=REQUESTS, aeron_dir=desk.config.aeron_dir) as receiver:
+    books = LossyBooks()
+    with Receiver(FEED, requests=REQUESTS, aeron_dir=desk.config.aeron_dir, books=books) as receiver:
         desk.market.check(receiver)
-        listener, lines = Listener(receiver), receiver._streams.lines
+        listener = Listener(receiver)
+
+        def request_streams() -> list[tuple[int, int]]:
+            return [(line.serial, line.request_streams) for line in lines_of(receiver)]
+
         for drops_mappings in (False, True):
             if drops_mappings:
-                old = lines[0]._requests
+                old = request_streams()
                 desk.drop_mappings()
-                wait_for(lambda old=old: listener.poll() and lines[0]._requests is not old)
-            requests_sent = receiver.requests_sent
+                wait_for(lambda old=old: listener.poll() and request_streams() not in (old, []))
+            requests_sent, books.loses_next = receiver.requests_sent, True
             desk.market.trade(200)
-            wait_for(lambda: discard_messages(receiver))
             listener.check_complete(desk.market)
             assert receiver.requests_sent > requests_sent
-
-
-def discard_messages(receiver: Receiver) -> bool:
-    """Read the feed in the receiver's place. Return True if that has taken more than heartbeats."""
-    lengths: list[int] = []
-    receiver._streams.lines[0]._messages.poll(lambda data, _: lengths.append(len(data)), 1_000)
-    return max(lengths, default=0) > 200

@@ -20,8 +20,7 @@ OPERATIONS = 6_000
 
 
 @pytest.mark.parametrize("channel", CHANNELS)
-def test_under_packet_loss_every_book_matches_the_engine(channel: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
-    monkeypatch.setattr("seriatim.marketdata.recovery.GIVE_UP_S", 30.0)  # outlasts a stall of the publisher
+def test_under_packet_loss_every_book_matches_the_engine(channel: str, tmp_path: Path):
     options = MarketDataDrillOptions(channel, loss=0.05, seed=7, rate=5_000, port=free_ports(1, width=2)[0])
     verdict = marketdata_drill(options, engine_flow.generate(OPERATIONS, lambda _: None), engine_flow.TERMS, tmp_path)
     assert verdict["passed"], verdict

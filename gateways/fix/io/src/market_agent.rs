@@ -14,7 +14,7 @@ use fix::trading::instruments::MinimumsById;
 use gateways_io::acceptor::{AcceptedConnection, Acceptor};
 use gateways_io::books::ReceiverHandle;
 use gateways_io::connection::READ_BYTES;
-use sequencer_io::clock::Clock;
+use sequencer_io::clock::{Clock, steady_ns};
 use sequencer_io::error::Error;
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -247,7 +247,7 @@ impl MarketAgent {
     /// writer, so nothing is sent here.
     fn refresh_books(&mut self, now_ns: i64) {
         let mut books = self.books.lock().unwrap_or_else(PoisonError::into_inner);
-        let (lag_ns, receiver) = (books.lag_ns(), &mut books.receiver);
+        let (lag_ns, receiver) = (books.lag_ns(steady_ns()), &mut books.receiver);
         self.feed.apply_updates(receiver, lag_ns, now_ns);
         for subscriber in self.connections.values_mut().filter_map(MarketConnection::subscriber) {
             subscriber.request_books(&self.feed, now_ns, &mut self.copy_requests);

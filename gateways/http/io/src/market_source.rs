@@ -31,7 +31,7 @@ impl MarketSource {
         let mut source = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let Source { books, cache, .. } = &mut *source;
         let mut books = books.lock().unwrap_or_else(PoisonError::into_inner);
-        let (lag_ns, receiver) = (books.lag_ns(), &mut books.receiver);
+        let (lag_ns, receiver) = (books.lag_ns(steady_ns()), &mut books.receiver);
         cache.follow(receiver, lag_ns, steady_ns());
         cache.load_history(snapshot, receiver);
     }
@@ -41,7 +41,7 @@ impl MarketSource {
         let mut source = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let Source { books, cache, generation } = &mut *source;
         let mut books = books.lock().unwrap_or_else(PoisonError::into_inner);
-        let (lag_ns, receiver) = (books.lag_ns(), &mut books.receiver);
+        let (lag_ns, receiver) = (books.lag_ns(steady_ns()), &mut books.receiver);
         cache.follow(receiver, lag_ns, steady_ns());
         read(MarketView { cache, book: receiver.book() }, *generation)
     }

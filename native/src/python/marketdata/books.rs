@@ -1,8 +1,9 @@
 //! The receiver's side: packets in, books and their updates out.
 
 use crate::python::buffer::{Buffer, Plain, row_bytes};
-use gateways_io::books::{FeedReceiver, ReceiverHandle};
+use gateways_io::books::ReceiverHandle;
 use marketdata::message::{END_OF_EVENT, Side};
+use marketdata::reader::books::FeedBooks;
 use marketdata::receiver::{Counts, Gap};
 use marketdata::{Indication, Statistics, Terms, Update};
 use pyo3::exceptions::PyValueError;
@@ -52,14 +53,14 @@ type Decimal = (i64, i8);
 
 impl Books {
     /// Runs a short operation on the books. Releases the GIL only if their lock is contended.
-    fn with<T: Send>(&self, py: Python<'_>, work: impl FnOnce(&mut FeedReceiver) -> T + Send) -> T {
+    pub(super) fn with<T: Send>(&self, py: Python<'_>, work: impl FnOnce(&mut FeedBooks) -> T + Send) -> T {
         match self.0.try_lock().ok() {
             Some(mut feed) => work(&mut feed),
             None => self.detached(py, work),
         }
     }
 
-    fn detached<T: Send>(&self, py: Python<'_>, work: impl FnOnce(&mut FeedReceiver) -> T + Send) -> T {
+    fn detached<T: Send>(&self, py: Python<'_>, work: impl FnOnce(&mut FeedBooks) -> T + Send) -> T {
         py.detach(|| work(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner)))
     }
 }
@@ -89,12 +90,15 @@ impl Books {
     }
 
     fn updates<'py>(&self, py: Python<'py>) -> Rows<'py> {
-        let updates = self.with(py, |FeedReceiver { receiver, .. }| {
-            let updates = receiver.updates().to_vec();
-            receiver.drop_updates(updates.len());
-            updates
-        });
-        row_bytes(py, &updates)
+        fn take<T>(books: &mut FeedBooks, copy: impl FnOnce(&[Update]) -> T) -> T {
+            let (rows, count) = (copy(books.receiver.updates()), books.receiver.updates().len());
+            books.receiver.drop_updates(count);
+            rows
+        }
+        match self.0.try_lock().ok() {
+            Some(mut books) => take(&mut books, |updates| row_bytes(py, updates)), // that runs no Python code
+            None => row_bytes(py, &self.detached(py, |books| take(books, <[Update]>::to_vec))),
+        }
     }
 
     fn gaps(&self, py: Python<'_>, count_max: usize) -> Vec<(u64, u64)> {
@@ -103,10 +107,6 @@ impl Books {
 
     fn skip_gap(&self, py: Python<'_>) {
         self.detached(py, |feed| feed.receiver.skip_gap());
-    }
-
-    fn require_proof(&self, py: Python<'_>) {
-        self.detached(py, |feed| feed.receiver.require_proof());
     }
 
     fn enable_arbitration(&self, py: Python<'_>) {
@@ -121,16 +121,8 @@ impl Books {
         self.with(py, |feed| feed.receiver.step())
     }
 
-    fn set_drain_budget(&self, py: Python<'_>, packets: Option<usize>) {
-        self.with(py, |feed| feed.receiver.set_drain_budget(packets));
-    }
-
-    fn drain(&self, py: Python<'_>) -> bool {
-        self.detached(py, |feed| feed.receiver.drain())
-    }
-
     fn state(&self, py: Python<'_>) -> State {
-        self.with(py, |FeedReceiver { receiver, .. }| {
+        self.with(py, |FeedBooks { receiver, .. }| {
             let position = receiver.position();
             let Counts { applied, gaps, skipped, snapshots, malformed, foreign, wrong, late } = receiver.counts();
             State {
@@ -163,7 +155,7 @@ impl Books {
     }
 
     fn is_current(&self, py: Python<'_>, instrument: u32) -> bool {
-        self.with(py, |FeedReceiver { receiver, .. }| {
+        self.with(py, |FeedBooks { receiver, .. }| {
             receiver.book().listing(instrument).is_some() && receiver.is_current(instrument)
         })
     }
@@ -175,15 +167,7 @@ impl Books {
 
     #[getter]
     fn received(&self, py: Python<'_>) -> (u64, u64) {
-        self.with(py, |feed| (feed.received, feed.receiver.counts().foreign))
-    }
-
-    #[getter]
-    fn lag_s(&self, py: Python<'_>) -> f64 {
-        match self.with(py, FeedReceiver::lag_ns) {
-            i64::MAX => f64::INFINITY,
-            lag_ns => lag_ns as f64 / 1e9,
-        }
+        self.with(py, |feed| feed.received_counts())
     }
 
     #[getter]
@@ -241,14 +225,12 @@ impl Books {
 }
 
 /// Data, and the offsets and lengths of the packets in it.
-pub(super) type Packets<'py> = (Buffer<'py, u8>, Buffer<'py, i64>, Buffer<'py, i64>);
+type Packets<'py> = (Buffer<'py, u8>, Buffer<'py, i64>, Buffer<'py, i64>);
 /// The memory of a structured array.
 type Rows<'py> = Bound<'py, PyByteArray>;
 
 /// Returns the packets, if all of them lie within the data.
-pub(super) fn split<'a>(
-    (data, offsets, lengths): &'a Packets<'_>,
-) -> PyResult<impl Iterator<Item = &'a [u8]> + Send + use<'a>> {
+fn split<'a>((data, offsets, lengths): &'a Packets<'_>) -> PyResult<impl Iterator<Item = &'a [u8]> + Send + use<'a>> {
     let (data, offsets, lengths): (&[u8], &[i64], &[i64]) = (data, offsets, lengths);
     if offsets.len() != lengths.len() {
         return Err(PyValueError::new_err(format!(
@@ -265,6 +247,11 @@ pub(super) fn split<'a>(
         Some(index) => Err(PyValueError::new_err(format!("packet {index} lies outside the {} bytes", data.len()))),
         None => Ok(packets.flatten()),
     }
+}
+
+/// Converts a lag to seconds; infinite if it is unknown.
+pub(super) fn seconds(lag_ns: i64) -> f64 {
+    if lag_ns == i64::MAX { f64::INFINITY } else { lag_ns as f64 / 1e9 }
 }
 
 fn book_side(side: u8) -> PyResult<Side> {

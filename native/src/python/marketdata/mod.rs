@@ -1,8 +1,9 @@
-//! `seriatim._core.marketdata`: the publisher's packets and the receiver's books.
+//! `seriatim._core.marketdata`: the publisher's packets and the receiver's reader and books.
 
 mod books;
-mod lines;
 mod market;
+mod reader;
+mod shared_books;
 
 pub use books::Books;
 pub use market::{Market, MarketHandle};
@@ -13,7 +14,7 @@ pub mod marketdata {
     #[pymodule_export]
     use super::books::Books;
     #[pymodule_export]
-    use super::lines::{LineReader, close_on_loss, poll_current};
-    #[pymodule_export]
     use super::market::{MarketHandle, find_packets};
+    #[pymodule_export]
+    use super::reader::Reader;
 }
