@@ -5,7 +5,8 @@
 use std::{env, fs};
 
 const HEADER: &str = "include/seriatim.h";
-const SOURCES: [&str; 3] = ["src/lib.rs", "../rust/src/event.rs", "../../engine/src/protocol/rows.rs"];
+const SOURCES: [&str; 4] =
+    ["src/lib.rs", "../rust/src/event.rs", "../../engine/src/protocol/rows.rs", "../../marketdata/src/update.rs"];
 /// The schema's enums that rows and errors hold as integers.
 const ENUMS: &str = "side ord_type time_in_force liquidity outcome_kind reject_reason cancel_reason missed_reason \
                      refusal_reason follow_end trading_phase";

@@ -29,7 +29,7 @@ enum SeriatimStatus
     SERIATIM_STATUS_CLOSED = 2,
     // The node or the media driver is unreachable. The call's command, if any, was not sent.
     SERIATIM_STATUS_DISCONNECTED = 3,
-    // No node has responded in time to a connection or a first logon.
+    // No node has responded in time to a connection or a first logon, or a recorder or a reply is late.
     SERIATIM_STATUS_NO_RESPONSE = 4,
     // The node has refused the logon.
     SERIATIM_STATUS_LOGON_REFUSED = 5,
@@ -51,6 +51,20 @@ enum SeriatimStatus
     SERIATIM_STATUS_SYSTEM = 13,
     // The venue has rejected a published message.
     SERIATIM_STATUS_MESSAGE_REJECTED = 14,
+    // No recorder is known, or none responds.
+    SERIATIM_STATUS_NO_RECORDER = 15,
+    // A recorder has refused a query or a subscription.
+    SERIATIM_STATUS_READ_REFUSED = 16,
+    // The position was truncated.
+    SERIATIM_STATUS_POSITION_GONE = 17,
+    // Messages that were received are lost, by a restore or the crash of a `relaxed` node.
+    SERIATIM_STATUS_LOG_REWOUND = 18,
+    // A receiver's books have not become current in time.
+    SERIATIM_STATUS_NOT_CURRENT = 30,
+    // Another feed has replaced the one that a receiver follows, as after a restore.
+    SERIATIM_STATUS_FEED_CHANGED = 31,
+    // A receiver knows no such instrument.
+    SERIATIM_STATUS_NOT_LISTED = 32,
 };
 #ifndef __cplusplus
 #if __STDC_VERSION__ >= 202311L
@@ -424,9 +438,132 @@ typedef uint8_t SeriatimRefusalReason;
 #endif // __STDC_VERSION__ >= 202311L
 #endif // __cplusplus
 
+enum SeriatimFollowEnd
+#if defined(__cplusplus) || __STDC_VERSION__ >= 202311L
+  : uint8_t
+#endif // defined(__cplusplus) || __STDC_VERSION__ >= 202311L
+ {
+    SERIATIM_FOLLOW_END_DENIED = 1,
+    SERIATIM_FOLLOW_END_UNSUPPORTED_VERSION = 2,
+    SERIATIM_FOLLOW_END_TOO_MANY = 3,
+    SERIATIM_FOLLOW_END_GONE = 4,
+    SERIATIM_FOLLOW_END_REWOUND = 5,
+    SERIATIM_FOLLOW_END_STOPPING = 6,
+    SERIATIM_FOLLOW_END_FAILED = 7,
+    SERIATIM_FOLLOW_END_NOT_ALLOWED = 8,
+    SERIATIM_FOLLOW_END_OTHER_JOURNAL = 9,
+    SERIATIM_FOLLOW_END_COMPLETE = 10,
+    SERIATIM_FOLLOW_END_NULL_VAL = 255,
+};
+#ifndef __cplusplus
+#if __STDC_VERSION__ >= 202311L
+typedef enum SeriatimFollowEnd SeriatimFollowEnd;
+#else
+typedef uint8_t SeriatimFollowEnd;
+#endif // __STDC_VERSION__ >= 202311L
+#endif // __cplusplus
+
+enum SeriatimTradingPhase
+#if defined(__cplusplus) || __STDC_VERSION__ >= 202311L
+  : uint8_t
+#endif // defined(__cplusplus) || __STDC_VERSION__ >= 202311L
+ {
+    SERIATIM_TRADING_PHASE_CLOSED = 1,
+    SERIATIM_TRADING_PHASE_PRE_OPEN = 2,
+    SERIATIM_TRADING_PHASE_OPENING_AUCTION = 3,
+    SERIATIM_TRADING_PHASE_CONTINUOUS = 4,
+    SERIATIM_TRADING_PHASE_HALT = 5,
+    SERIATIM_TRADING_PHASE_CLOSING_AUCTION = 6,
+    SERIATIM_TRADING_PHASE_NULL_VAL = 255,
+};
+#ifndef __cplusplus
+#if __STDC_VERSION__ >= 202311L
+typedef enum SeriatimTradingPhase SeriatimTradingPhase;
+#else
+typedef uint8_t SeriatimTradingPhase;
+#endif // __STDC_VERSION__ >= 202311L
+#endif // __cplusplus
+
+// The `kind` of a `SeriatimStart`.
+enum SeriatimStartKind
+#if defined(__cplusplus) || __STDC_VERSION__ >= 202311L
+  : uint8_t
+#endif // defined(__cplusplus) || __STDC_VERSION__ >= 202311L
+ {
+    // The oldest message that is retained.
+    SERIATIM_START_KIND_BEGINNING = 0,
+    // The first one that is published after the call.
+    SERIATIM_START_KIND_NOW = 1,
+    // The first one at or after `position.time_ns`.
+    SERIATIM_START_KIND_TIME = 2,
+    // The next one at `position`: that of an earlier subscription, or zeros with a `next_seq`.
+    SERIATIM_START_KIND_POSITION = 3,
+};
+#ifndef __cplusplus
+#if __STDC_VERSION__ >= 202311L
+typedef enum SeriatimStartKind SeriatimStartKind;
+#else
+typedef uint8_t SeriatimStartKind;
+#endif // __STDC_VERSION__ >= 202311L
+#endif // __cplusplus
+
+// The kind of an update: the template id of its message.
+enum SeriatimUpdateKind
+#if defined(__cplusplus) || __STDC_VERSION__ >= 202311L
+  : uint8_t
+#endif // defined(__cplusplus) || __STDC_VERSION__ >= 202311L
+ {
+    // The row holds no update.
+    SERIATIM_UPDATE_KIND_UNKNOWN = 0,
+    // A snapshot has replaced the instrument's book, and earlier updates were missed. Discard any earlier state of it.
+    SERIATIM_UPDATE_KIND_SNAPSHOT = 81,
+    // An instrument was listed, with an empty book.
+    SERIATIM_UPDATE_KIND_INSTRUMENT_LISTED = 90,
+    // An order has joined the back of the queue at its price.
+    SERIATIM_UPDATE_KIND_ORDER_ADDED = 91,
+    // A resting order has traded.
+    SERIATIM_UPDATE_KIND_ORDER_EXECUTED = 92,
+    // An order displays less, and keeps its priority.
+    SERIATIM_UPDATE_KIND_ORDER_REDUCED = 93,
+    // An order has another price or quantity.
+    SERIATIM_UPDATE_KIND_ORDER_REPLACED = 94,
+    // An iceberg shows its next slice.
+    SERIATIM_UPDATE_KIND_ORDER_REFRESHED = 95,
+    // An order has left the book.
+    SERIATIM_UPDATE_KIND_ORDER_DELETED = 96,
+    // A level has other totals.
+    SERIATIM_UPDATE_KIND_LEVEL_CHANGED = 97,
+    // A trade has happened.
+    SERIATIM_UPDATE_KIND_TRADED = 98,
+    // A trade was voided.
+    SERIATIM_UPDATE_KIND_TRADE_BROKEN = 99,
+    // The trading phase has changed.
+    SERIATIM_UPDATE_KIND_MARKET_PHASE = 100,
+    // An auction has ended.
+    SERIATIM_UPDATE_KIND_AUCTION_RESULT = 101,
+    // The indicative result of an auction has changed.
+    SERIATIM_UPDATE_KIND_INDICATIVE = 102,
+    // The day's statistics have changed.
+    SERIATIM_UPDATE_KIND_STATISTICS = 103,
+};
+#ifndef __cplusplus
+#if __STDC_VERSION__ >= 202311L
+typedef enum SeriatimUpdateKind SeriatimUpdateKind;
+#else
+typedef uint8_t SeriatimUpdateKind;
+#endif // __STDC_VERSION__ >= 202311L
+#endif // __cplusplus
+
 // One session on a venue. It numbers its commands and resends the unanswered ones after a reconnect, so that each is
 // executed exactly once. A thread of its own keeps the logon.
 typedef struct SeriatimClient SeriatimClient;
+
+// Order books built from the public feed; see docs/guides/market-data.md. They change only in
+// `seriatim_receiver_poll` and in the waits. One thread at a time may use a receiver: an overlapping call fails.
+typedef struct SeriatimReceiver SeriatimReceiver;
+
+// Receives each message of some topics once, in log order, also through failovers. Calls of several threads take turns.
+typedef struct SeriatimSubscription SeriatimSubscription;
 
 // The last event of its session that a program has, together with all before it.
 typedef struct SeriatimLastEvent {
@@ -447,7 +584,8 @@ typedef struct SeriatimConfig {
     const char *const *members;
     // Aeron channel for responses; by default they return the way that requests go, also through NAT.
     const char *egress;
-    // Channels of the recorders from which missed events are replayed. By default a local client tries `aeron:ipc`.
+    // Channels of the recorders that serve queries, subscriptions and missed events. By default a local client tries
+    // `aeron:ipc`, and that of a cluster learns them.
     const char *const *recorders;
     // Owner of the key; by default the operator.
     const char *user;
@@ -571,14 +709,74 @@ typedef struct SeriatimFee {
     char text[47];
 } SeriatimFee;
 
+// An instrument's terms, its phase, and its statistics for the day. An absent price is `SERIATIM_NO_PRICE`.
+typedef struct SeriatimInstrumentState {
+    // The price of one tick is this times ten to the power of `tick_exponent`.
+    int64_t tick_mantissa;
+    // The quantity of one lot is this times ten to the power of `lot_exponent`.
+    int64_t lot_mantissa;
+    // The first price of the day.
+    int64_t open;
+    // The highest price of the day.
+    int64_t high;
+    // The lowest price of the day.
+    int64_t low;
+    // The last price, possibly of an earlier day.
+    int64_t last;
+    // Traded volume in lots.
+    int64_t volume;
+    // Number of trades.
+    uint64_t trades;
+    // The price at which an auction would end now.
+    int64_t indicative_price;
+    // The quantity that would trade at that price.
+    int64_t indicative_volume;
+    // The quantity that would be left: positive to buy, negative to sell.
+    int64_t indicative_surplus;
+    // Instrument id.
+    uint32_t instrument;
+    // See `tick_mantissa`.
+    int8_t tick_exponent;
+    // See `lot_mantissa`.
+    int8_t lot_exponent;
+    // A `SeriatimTradingPhase`.
+    uint8_t phase;
+    // True if the instrument was delisted, or continues under another id.
+    bool is_retired;
+    // ASCII. It ends with NUL.
+    char symbol[17];
+} SeriatimInstrumentState;
+
+// One price level.
+typedef struct SeriatimLevel {
+    // Price in ticks.
+    int64_t price;
+    // Total displayed quantity in lots.
+    int64_t quantity;
+    // Number of orders.
+    uint32_t orders;
+} SeriatimLevel;
+
+// The public view of a resting order.
+typedef struct SeriatimRestingOrder {
+    // Order id.
+    uint64_t order_id;
+    // Price in ticks.
+    int64_t price;
+    // Displayed quantity in lots.
+    int64_t shown;
+} SeriatimRestingOrder;
+
 // The details of a failure. Fields that do not apply are 0.
 typedef struct SeriatimError {
     // The status that the call returned.
     SeriatimStatus status;
-    // The `SeriatimRefusalReason` of a refused logon or command, or the `SeriatimRejectReason` of a message.
+    // The `SeriatimRefusalReason` of a refused logon or command, the `SeriatimRejectReason` of a message, or the
+    // `SeriatimFollowEnd` of a recorder's refusal.
     uint8_t reason;
     // The number of the first command that was refused or lost, or whose outcome is unknown. For a logon that is
-    // refused after a restore: the session's last event that the backup has.
+    // refused after a restore: the session's last event that the backup has. For a subscription: the oldest seq
+    // that is retained, or the first that was lost.
     uint64_t first;
     // The number of the last such command.
     uint64_t last;
@@ -613,6 +811,199 @@ typedef struct SeriatimProgress {
     // The number of rejected messages. The first of them follows the `published` ones.
     uint64_t rejected;
 } SeriatimProgress;
+
+// A live order of a session. The numpy dtype `LIVE_ORDER` has the same layout.
+typedef struct SeriatimLiveOrder {
+    // Order id, assigned by the engine.
+    uint64_t order_id;
+    // Client order id.
+    uint64_t cl_ord_id;
+    // Limit price in ticks, or `NO_PRICE`.
+    int64_t price;
+    // Stop price in ticks until the order is triggered, or `NO_PRICE`.
+    int64_t stop_price;
+    // Total quantity in lots, including fills.
+    int64_t quantity;
+    // Filled quantity in lots.
+    int64_t filled;
+    // The average price of the fills in ticks, or 0.
+    double average_price;
+    // Instrument id.
+    uint32_t instrument;
+    // Account given by the client.
+    uint32_t account;
+    // A `Side`.
+    uint8_t side;
+    // An `OrdType`.
+    uint8_t ord_type;
+    // A `TimeInForce`.
+    uint8_t time_in_force;
+    // Zeros.
+    uint8_t reserved[5];
+} SeriatimLiveOrder;
+
+// An instrument, and its state.
+typedef struct SeriatimListing {
+    // The unit of prices is this times ten to the power of `tick_exponent`.
+    int64_t tick_mantissa;
+    // The unit of quantities is this times ten to the power of `lot_exponent`.
+    int64_t lot_mantissa;
+    // The least quantity of an order in lots, or 0.
+    int64_t quantity_min;
+    // The least value of an order in ticks times lots, or 0.
+    int64_t value_min;
+    // The id that orders name.
+    uint32_t id;
+    // The id that has replaced this one, or 0.
+    uint32_t successor;
+    // See `tick_mantissa`.
+    int8_t tick_exponent;
+    // See `lot_mantissa`.
+    int8_t lot_exponent;
+    // A `SeriatimTradingPhase`.
+    uint8_t phase;
+    // False once the instrument is delisted, or amended and so replaced by its successor.
+    bool is_listed;
+    // The symbol, which ends with NUL.
+    char symbol[17];
+} SeriatimListing;
+
+// An exact amount of an asset.
+typedef struct SeriatimFee SeriatimAmount;
+
+// The balance of one wallet.
+typedef struct SeriatimBalance {
+    // The total.
+    SeriatimAmount total;
+    // The part of the total that is reserved for live orders and pending withdrawals.
+    SeriatimAmount held;
+    // The account, as given in orders.
+    uint32_t account;
+    // The asset's name, which ends with NUL.
+    char asset[17];
+} SeriatimBalance;
+
+// The channels at which a receiver reaches a publisher.
+typedef struct SeriatimPublisherChannels {
+    // The channel on which the publisher sends the feed.
+    const char *channel;
+    // The channel on which it receives requests. NULL selects IPC if `channel` is IPC, and otherwise none: a lost
+    // packet then invalidates all books until the next snapshots.
+    const char *requests;
+} SeriatimPublisherChannels;
+
+// The settings of a receiver. Start from `seriatim_default_receiver_config`. NULL selects a default, and strings are
+// UTF-8. `seriatim_receiver_connect` copies everything.
+typedef struct SeriatimReceiverConfig {
+    // Directory of the media driver; by default that of `client`, or else as in `SeriatimConfig`.
+    const char *aeron_dir;
+    // The publishers; by default the one on `aeron:ipc`. Each message is applied from whichever delivers it first.
+    const struct SeriatimPublisherChannels *publishers;
+    // The length of `publishers`.
+    size_t publisher_count;
+    // In place of `publishers`: a client of a cluster. The receiver follows the publishers that the members advertise
+    // to it. It may be freed before the receiver, which then keeps the last ones.
+    const struct SeriatimClient *client;
+    // Aeron channel for responses; by default they return the way that requests go, also through NAT.
+    const char *response_channel;
+    // A receiver that misses a message and is more than this many behind takes snapshots, instead of requesting all.
+    // The default, `UINT64_MAX`, is no limit.
+    uint64_t gap_max;
+    // Timeout for opening the first streams.
+    uint64_t timeout_ns;
+} SeriatimReceiverConfig;
+
+// One public message as a row. Fields that do not apply to its kind are 0.
+typedef struct SeriatimUpdate {
+    // Message number; for a snapshot, the first one that it does not reflect.
+    uint64_t number;
+    // The seq of the command that caused it.
+    uint64_t seq;
+    // Timestamp of that command.
+    int64_t time_ns;
+    // Order id.
+    uint64_t order_id;
+    // Trade id.
+    uint64_t trade_id;
+    // Price in ticks, or `NO_PRICE`.
+    int64_t price;
+    // Traded, displayed or level quantity in lots; for statistics, the volume.
+    int64_t quantity;
+    // Remaining displayed quantity of an executed order; for an indication, the surplus.
+    int64_t left;
+    // Index of the event within its command.
+    uint32_t index;
+    // Instrument id.
+    uint32_t instrument;
+    // Number of orders on a level.
+    uint32_t orders;
+    // An `UpdateKind`.
+    uint8_t kind;
+    // 1 buy, 2 sell; for a trade, the aggressor's side.
+    uint8_t side;
+    // `MarketFlags`.
+    uint8_t flags;
+    // `TradingPhase`; for a replaced or refreshed order, 1 if it kept its priority.
+    uint8_t state;
+} SeriatimUpdate;
+
+// The position of a receiver's books in the feed, and their age.
+typedef struct SeriatimFeedState {
+    // The books reflect every update with a lower number, whether it was polled yet or not; 0 at first.
+    uint64_t next_number;
+    // The seq of the command whose message was applied last.
+    uint64_t seq;
+    // The timestamp of that command.
+    int64_t time_ns;
+    // The time since the books were last known to have everything that the venue had committed; `UINT64_MAX` at first.
+    uint64_t lag_ns;
+    // The number of publishers that have sent on this receiver's feed in the last two seconds.
+    uint32_t live_publishers;
+    // True if every book matches the venue's as of less than two seconds ago.
+    bool is_current;
+    // True if the last message was the last of its command.
+    bool is_consistent;
+} SeriatimFeedState;
+
+// A position in the log, which a program may store.
+typedef struct SeriatimPosition {
+    // The journal's id; zeros if it is unknown.
+    uint8_t journal[16];
+    // The next seq to read; 0 while a subscription has not reached its start time.
+    uint64_t next_seq;
+    // The timestamp of the command before it; 0 if it is unknown.
+    int64_t time_ns;
+    // The log's epoch at that command; 0 if it is unknown.
+    uint32_t epoch;
+} SeriatimPosition;
+
+// The first message of a subscription.
+typedef struct SeriatimStart {
+    // A `SeriatimStartKind`.
+    uint8_t kind;
+    // The position or the time, if the kind has one.
+    struct SeriatimPosition position;
+} SeriatimStart;
+
+// A published message with its position in the log.
+typedef struct SeriatimMessage {
+    // Its position among all commands and messages.
+    uint64_t seq;
+    // Its timestamp in the log.
+    int64_t time_ns;
+    // The seq of the request; 0 unless this is a reply.
+    uint64_t reply_to;
+    // The length of the payload.
+    size_t length;
+    // The session that published it.
+    uint32_t session;
+    // Its topic, which ends with NUL.
+    char topic[65];
+    // The owner of that session, or "operator". It ends with NUL.
+    char user[17];
+    // Its payload, in the first `length` bytes.
+    uint8_t payload[16000];
+} SeriatimMessage;
 
 #ifdef __cplusplus
 extern "C" {
@@ -696,6 +1087,41 @@ uint64_t seriatim_trade_id(const struct SeriatimEvent *event);
 // Writes the fee of a funded fill or bust to `*fee`. Returns false, and writes nothing, for other events and for NULL.
 bool seriatim_fee(const struct SeriatimEvent *event, struct SeriatimFee *fee);
 
+// Writes up to `capacity` instruments in listing order, including retired ones, and sets `*count`. If that equals
+// `capacity`, there may be more.
+SeriatimStatus seriatim_receiver_instruments(const struct SeriatimReceiver *receiver,
+                                             struct SeriatimInstrumentState *listings,
+                                             size_t capacity,
+                                             size_t *count);
+
+// Sets `*listing` to the instrument with this id, or returns `SERIATIM_STATUS_NOT_LISTED`.
+SeriatimStatus seriatim_receiver_instrument(const struct SeriatimReceiver *receiver,
+                                            uint32_t instrument,
+                                            struct SeriatimInstrumentState *listing);
+
+// Sets `*listing` to the instrument that has this symbol now, or returns `SERIATIM_STATUS_NOT_LISTED`. Amending an
+// instrument changes its id.
+SeriatimStatus seriatim_receiver_find(const struct SeriatimReceiver *receiver,
+                                      const char *symbol,
+                                      struct SeriatimInstrumentState *listing);
+
+// Writes up to `capacity` levels of one `SeriatimSide`, best first, and sets `*count`. An instrument that is not
+// listed has none.
+SeriatimStatus seriatim_receiver_levels(const struct SeriatimReceiver *receiver,
+                                        uint32_t instrument,
+                                        uint8_t side,
+                                        struct SeriatimLevel *levels,
+                                        size_t capacity,
+                                        size_t *count);
+
+// Like `seriatim_receiver_levels`, for the orders in priority order. If `*count` equals `capacity`, there may be more.
+SeriatimStatus seriatim_receiver_orders(const struct SeriatimReceiver *receiver,
+                                        uint32_t instrument,
+                                        uint8_t side,
+                                        struct SeriatimRestingOrder *orders,
+                                        size_t capacity,
+                                        size_t *count);
+
 // Returns the settings for a new session on a node of this machine.
 struct SeriatimConfig seriatim_default_config(void);
 
@@ -722,6 +1148,93 @@ SeriatimStatus seriatim_publish_many(const struct SeriatimClient *client,
                                      size_t count,
                                      const struct SeriatimKey *key,
                                      struct SeriatimProgress *progress);
+
+// Queries the session's live orders, as of this client's last event or a later one, and sets `*last_event` to the
+// number of that event. It writes the oldest `capacity` of them, and sets `*count` to the number of all.
+SeriatimStatus seriatim_orders(const struct SeriatimClient *client,
+                               struct SeriatimLiveOrder *orders,
+                               size_t capacity,
+                               size_t *count,
+                               uint64_t *last_event);
+
+// Queries the instruments. It writes the first `capacity` of them, and sets `*count` to the number of all.
+SeriatimStatus seriatim_instruments(const struct SeriatimClient *client,
+                                    struct SeriatimListing *instruments,
+                                    size_t capacity,
+                                    size_t *count);
+
+// Queries the wallets of the session's owner, after all that the venue has acknowledged. It writes the first `capacity`
+// of them, and sets `*count` to the number of all.
+SeriatimStatus seriatim_balances(const struct SeriatimClient *client,
+                                 struct SeriatimBalance *balances,
+                                 size_t capacity,
+                                 size_t *count);
+
+// Returns the settings that follow the publisher on this machine.
+struct SeriatimReceiverConfig seriatim_default_receiver_config(void);
+
+// Subscribes to the publishers. `*receiver` becomes the receiver, which `seriatim_receiver_free` frees, or NULL on
+// failure. A publisher whose channel cannot be opened yet is skipped, as long as another is open.
+SeriatimStatus seriatim_receiver_connect(const struct SeriatimReceiverConfig *config,
+                                         struct SeriatimReceiver **receiver);
+
+// Applies the packets that have arrived, writes up to `capacity` of their updates to `updates`, and sets `*count`. It
+// never waits. The next calls return the rest before they apply anything else, so the books may be ahead of the
+// updates. After `SERIATIM_STATUS_FEED_CHANGED`, create a new receiver.
+SeriatimStatus seriatim_receiver_poll(const struct SeriatimReceiver *receiver,
+                                      struct SeriatimUpdate *updates,
+                                      size_t capacity,
+                                      size_t *count);
+
+// Waits up to `timeout_ns`. Sets `*has_news` to true if `seriatim_receiver_poll` has updates, or if `is_current` has
+// changed since the last poll.
+SeriatimStatus seriatim_receiver_wait(const struct SeriatimReceiver *receiver, uint64_t timeout_ns, bool *has_news);
+
+// Reads at least once, and until the books are current. It discards the updates. After `timeout_ns` it returns
+// `SERIATIM_STATUS_NOT_CURRENT`, whose message has the reason.
+SeriatimStatus seriatim_receiver_wait_until_current(const struct SeriatimReceiver *receiver, uint64_t timeout_ns);
+
+// Sets `*state`.
+SeriatimStatus seriatim_receiver_state(const struct SeriatimReceiver *receiver, struct SeriatimFeedState *state);
+
+// Closes a receiver's streams and frees it. No other thread may be using it. NULL is ignored. In a forked child the
+// parent's streams stay open.
+SeriatimStatus seriatim_receiver_free(struct SeriatimReceiver *receiver);
+
+// Connects to a recorder, which needs the role `observe`. `*subscription` becomes the subscription, which
+// `seriatim_unsubscribe` frees, or NULL on failure.
+//
+// `topics` is a list that ends with NULL, or is NULL for all messages and replies. `start` may be NULL for the
+// beginning. The settings of a session in `config` do not apply.
+SeriatimStatus seriatim_subscribe(const struct SeriatimConfig *config,
+                                  const char *const *topics,
+                                  const struct SeriatimStart *start,
+                                  struct SeriatimSubscription **subscription);
+
+// Waits up to `timeout_ns` for the next message, writes it to `*message`, and sets `*has_message`. After
+// `SERIATIM_STATUS_DISCONNECTED`, which follows an outage longer than `reconnect_ns`, it may be called again.
+SeriatimStatus seriatim_receive(const struct SeriatimSubscription *subscription,
+                                uint64_t timeout_ns,
+                                struct SeriatimMessage *message,
+                                bool *has_message);
+
+// Sets `*position` to that at which another subscription continues after the last message that was returned.
+SeriatimStatus seriatim_position(const struct SeriatimSubscription *subscription, struct SeriatimPosition *position);
+
+// Disconnects a subscription, and frees it. No other thread may be using it. NULL is ignored.
+SeriatimStatus seriatim_unsubscribe(struct SeriatimSubscription *subscription);
+
+// Publishes a message like `seriatim_publish`, and writes the first reply to it to `*reply`.
+//
+// It returns `SERIATIM_STATUS_NO_RESPONSE` if there is none `timeout_ns` after the ack. Repeated with the same `key` in
+// the same session, it publishes nothing and returns the reply to the first request.
+SeriatimStatus seriatim_request(const struct SeriatimClient *client,
+                                const char *topic,
+                                const void *payload,
+                                size_t length,
+                                const struct SeriatimKey *key,
+                                uint64_t timeout_ns,
+                                struct SeriatimMessage *reply);
 
 #ifdef __cplusplus
 }  // extern "C"

@@ -1,5 +1,6 @@
 //! Turns errors and panics into a status, and keeps their details for the calling thread.
 
+use seriatim_client::marketdata::ReceiverError;
 use seriatim_client::messages::refusal_reason::RefusalReason;
 use seriatim_client::{Commands, Error, PublishError, ReadError};
 use std::cell::Cell;
@@ -48,6 +49,12 @@ pub enum SeriatimStatus {
     PositionGone = 17,
     /// Messages that were received are lost, by a restore or the crash of a `relaxed` node.
     LogRewound = 18,
+    /// A receiver's books have not become current in time.
+    NotCurrent = 30,
+    /// Another feed has replaced the one that a receiver follows, as after a restore.
+    FeedChanged = 31,
+    /// A receiver knows no such instrument.
+    NotListed = 32,
 }
 
 /// The details of a failure. Fields that do not apply are 0.
@@ -155,6 +162,32 @@ fn record(error: &Error) -> SeriatimStatus {
         Error::System(_) => plain(Status::System),
     };
     store(details, error.to_string())
+}
+
+/// Like [`guarded`], for a function of a receiver.
+#[inline]
+pub(crate) fn guarded_receiver(body: impl FnOnce() -> Result<(), ReceiverError>) -> SeriatimStatus {
+    let mut failure = None;
+    let status = guarded(|| {
+        failure = body().err();
+        Ok(())
+    });
+    let Some(error) = failure else { return status };
+    let status = match error {
+        ReceiverError::InvalidArgument(_) => SeriatimStatus::InvalidArgument,
+        ReceiverError::Disconnected(_) => SeriatimStatus::Disconnected,
+        ReceiverError::NotCurrent(_) => SeriatimStatus::NotCurrent,
+        ReceiverError::FeedChanged(_) => SeriatimStatus::FeedChanged,
+        ReceiverError::Forked => SeriatimStatus::Forked,
+        _ => SeriatimStatus::System,
+    };
+    fail(status, error.to_string())
+}
+
+/// Records a failure that has no details but its text.
+#[cold]
+pub(crate) fn fail(status: SeriatimStatus, text: String) -> SeriatimStatus {
+    store(SeriatimError { status, ..NO_ERROR }, text)
 }
 
 fn store(mut details: SeriatimError, mut text: String) -> SeriatimStatus {

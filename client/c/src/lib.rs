@@ -3,11 +3,13 @@
 // The header's introduction states the contract of all pointers once.
 #![allow(clippy::missing_safety_doc)]
 
+mod books;
 mod config;
 mod error;
 mod pointers;
 mod publish;
 mod queries;
+mod receiver;
 mod subscribe;
 
 use config::SeriatimConfig;

@@ -72,7 +72,8 @@ impl Driver {
 
 /// Opens [`AeronConnection`]s.
 pub struct AeronTransport {
-    aeron_dir: PathBuf,
+    /// The directory of the media driver.
+    pub aeron_dir: PathBuf,
     egress: Option<String>,
     members: Vec<Server>,
     recorders: Vec<Server>,

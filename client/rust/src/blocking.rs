@@ -2,6 +2,7 @@
 
 pub mod publish;
 mod read;
+mod receiver;
 
 use crate::command::Command;
 use crate::config::{Config, nanoseconds};

@@ -8,7 +8,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-const IPC: &str = "aeron:ipc";
+pub(crate) const IPC: &str = "aeron:ipc";
 
 /// The settings of a client. The defaults open a new session on a node of this machine.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -114,7 +114,7 @@ impl Config {
     }
 
     /// Resolves `aeron_dir` as the node does (`seriatim.config`).
-    fn driver_folder(&self) -> Result<PathBuf, String> {
+    pub(crate) fn driver_folder(&self) -> Result<PathBuf, String> {
         let base = if Path::new("/dev/shm").is_dir() { "/dev/shm" } else { "/tmp" };
         // SAFETY: `getuid` has no preconditions.
         let default = format!("{base}/seriatim-{}", unsafe { libc::getuid() });
@@ -134,7 +134,7 @@ pub(crate) fn nanoseconds(duration: Duration) -> i64 {
 }
 
 /// Checks the medium of each channel. The driver checks the parameters.
-fn check_channels(setting: &str, channels: &[String]) -> Result<(), String> {
+pub(crate) fn check_channels(setting: &str, channels: &[String]) -> Result<(), String> {
     for (index, channel) in channels.iter().enumerate() {
         if !matches!(channel.split('?').next(), Some(IPC | "aeron:udp")) {
             return Err(format!(

@@ -6,6 +6,7 @@ mod command;
 mod config;
 mod event;
 mod key_file;
+pub mod marketdata;
 mod running_read;
 mod subscription;
 
