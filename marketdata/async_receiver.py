@@ -26,7 +26,9 @@ class AsyncReceiver(BaseReceiver, AsyncCloseable):
     """
 
     def _start(self) -> None:
-        self._virtual_line = line = None if VIRTUAL.venue is None else VIRTUAL.venue.line(self.books)
+        venue = VIRTUAL.venue
+        line = None if venue is None else venue.line(self.books, asks=self._asks, gap_max=self._gap_max)
+        self._virtual_line = line
         steps = (self._maintain, self._close_reader) if line is None else (line.open, line.close)
         self._status = self._reader if line is None else line
         self._worker = create_worker("receiver", *steps)

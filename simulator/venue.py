@@ -21,6 +21,8 @@ from seriatim.simulator._timeline import Timeline
 from seriatim.simulator._timing import read_timing
 from seriatim.simulator.client import STEPS_PER_POLL, SimulatedClient
 from seriatim.simulator.failover import FailoverVenue, MemberFault
+from seriatim.simulator.feed._faults import FEED_FAULTS
+from seriatim.simulator.feed._line import SimulatedFeed
 from seriatim.simulator.loop import VirtualLoop
 from seriatim.simulator.receiver import SimulatedReceiver
 from seriatim.simulator.services._scheduler import SERVICE_FAULTS, ServiceScheduler
@@ -78,7 +80,8 @@ class SimulatedVenue(FailoverVenue):
     Time passes only in `run` and `advance`, and while a client or a subscription waits. Raises InvariantViolation as
     soon as an invariant is violated.
 
-    The seed's faults are numbered from 1. `only_faults` names those to inject; the others are left out.
+    The seed's faults are numbered from 1, and those of the feed from 1,000,001. `only_faults` names those to inject;
+    the others are left out.
     """
 
     def __init__(
@@ -108,6 +111,8 @@ class SimulatedVenue(FailoverVenue):
         self._services = ServiceScheduler(self, [name for name in SERVICE_FAULTS if faults is None or name in faults])
         self._fix_faults = [name for name in FIX_FAULTS if faults is None or name in faults]
         self._fix: GatewayScheduler | None = None
+        self._feed = SimulatedFeed(self, only_faults)
+        self._feed_faults = None if faults is None else [name for name in FEED_FAULTS if name in faults]
         self._has_ended = False
         self._clients: list[SimulatedClient] = []
         """Keeps the clients connected, so that a run does not depend on the garbage collector."""
@@ -135,7 +140,7 @@ class SimulatedVenue(FailoverVenue):
     @property
     def injected_faults(self) -> dict[int, str]:
         """The names of the faults that the seed has injected so far, by their numbers."""
-        others = self._services.injected | (self._fix.faults.injected if self._fix else {})
+        others = self._services.injected | self._feed.faults.injected | (self._fix.faults.injected if self._fix else {})
         return dict(sorted([*self.native.injected(), *others.items()]))
 
     @property
@@ -222,7 +227,8 @@ class SimulatedVenue(FailoverVenue):
 
     @cached_property
     def _loop(self) -> VirtualLoop:
-        return VirtualLoop(self.native, self.seed, self._on_alarm, self._connect)
+        feed = self._feed, FEED_FAULTS if self._feed_faults is None else self._feed_faults
+        return VirtualLoop(self.native, self.seed, self._on_alarm, self._connect, feed)
 
     def run(self, steps: int = 1, *, faults: bool = True) -> None:
         """Advance the simulation. Each step runs one actor and may inject a fault. It takes up to 60 µs, or up to 1 ms
@@ -291,12 +297,14 @@ class SimulatedVenue(FailoverVenue):
         """
         if self._runs_program:
             self.native.end_faults()
+            self._feed.faults.end()
         self.heal()
         self.native.resume_clients()
         self._settle(lambda: self.native.unsettled() is None)
         if any(self._services):
             self._services.settle()
             self._settle(lambda: self.native.unsettled() is None)
+        self._feed.heal()
         self.native.check_end()
         self._raise_on_violation()
         self._services.check()
@@ -316,6 +324,7 @@ class SimulatedVenue(FailoverVenue):
             self._loop.close()
         self.native.close()
         self._log.close()
+        self._feed.close()
         self._clients.clear()
 
     def _on_alarm(self) -> None:
@@ -357,6 +366,7 @@ class SimulatedVenue(FailoverVenue):
             self._fix.heal()
         self.run(STEPS_PER_POLL, faults=False)
         self._settle(self.native.has_converged)
+        self._feed.heal()
 
     def _await_any_leader(self) -> None:
         if len(self.members) > 1:
@@ -425,8 +435,8 @@ def _simulation(
         raise ConfigError(f"nodes of a simulated venue must be 1, 3 or 5, not {nodes!r}")
     if faults is None:
         faults = DEFAULT_FAULTS if nodes == 1 else DEFAULT_CLUSTER_FAULTS
-    check_faults(faults, (*(FAULTS if nodes == 1 else CLUSTER_FAULTS), *SERVICE_FAULTS, *FIX_FAULTS))
-    faults = tuple(name for name in faults if name not in (*SERVICE_FAULTS, *FIX_FAULTS))
+    check_faults(faults, (*(FAULTS if nodes == 1 else CLUSTER_FAULTS), *SERVICE_FAULTS, *FIX_FAULTS, *FEED_FAULTS))
+    faults = tuple(name for name in faults if name not in (*SERVICE_FAULTS, *FIX_FAULTS, *FEED_FAULTS))
     if nodes == 1:
         return Simulation(seed, 0, clients, faults, "fsync" if durability is None else durability)
     simulation = ClusterSimulation(seed, 0, clients, faults, "quorum" if durability is None else durability, nodes)

@@ -1,4 +1,4 @@
-"""The public feed of a host, for the receivers of a program in virtual time."""
+"""A backtest's feed. It is lossless, and has no heartbeats, because days may pass between two blocks."""
 
 import math
 from asyncio import CancelledError
@@ -6,8 +6,8 @@ from asyncio import CancelledError
 import numpy as np
 
 from seriatim.marketdata import Books, MarketReplica
+from seriatim.simulator.feed._publishers import FEED
 from seriatim.simulator.loop.scheduler import Scheduler
-from seriatim.simulator.receiver import FEED
 
 BLOCKS_PER_READ = 4_096
 SILENCE_NS = 2_000_000_000
@@ -37,6 +37,8 @@ class Publisher:
 
 class Line:
     """One receiver's stream. As on a real venue, it begins with a snapshot."""
+
+    requests_sent = 0
 
     def __init__(self, publisher: Publisher, books: Books) -> None:
         self._publisher, self._books = publisher, books
@@ -72,8 +74,6 @@ class Line:
     def is_live(self) -> bool:
         """False once nobody has read for `SILENCE_NS`. A task that waits on a real line reads its heartbeats."""
         return self.is_open and (self._waiting_tasks > 0 or self._now_ns() - self._heard_ns <= SILENCE_NS)
-
-    requests_sent = 0
 
     @property
     def live_publishers(self) -> int:

@@ -17,7 +17,7 @@ from seriatim.simulator.loop.clock import VirtualClock
 from seriatim.simulator.loop.isolation import NETWORK, PROCESS, THREAD, refuse_other_clocks, seeded, switched_to
 from seriatim.simulator.loop.scheduler import SPINS_MAX
 from seriatim.simulator.loop.tasks import TaskScheduler
-from seriatim.simulator.loop.venue import VirtualVenue
+from seriatim.simulator.loop.venue import Feed, VirtualVenue
 
 T = TypeVar("T")
 Connect = Callable[["VirtualLoop", Callable[[], Any], Any, Any], Awaitable[tuple[asyncio.Transport, Any]]]
@@ -32,15 +32,22 @@ def _refusal(what: str, advice: str) -> Any:
 
 
 class VirtualLoop(TaskScheduler):
-    """The event loop of one host. `on_alarm` runs whenever the host's alarm is due."""
+    """The event loop of one host. `on_alarm` runs whenever the host's alarm is due. Without a `feed`, market data
+    is lossless.
+    """
 
     def __init__(
-        self, host: core.Host, seed: int, on_alarm: Callable[[], None], connect: Connect | None = None
+        self,
+        host: core.Host,
+        seed: int,
+        on_alarm: Callable[[], None],
+        connect: Connect | None = None,
+        feed: Feed | None = None,
     ) -> None:
         refuse_other_clocks()
         super().__init__(host, on_alarm)
         self._random, self._connect = Random(seed), connect
-        self._venue, self._clock = VirtualVenue(self, self._random), VirtualClock(self, self._random)
+        self._venue, self._clock = VirtualVenue(self, self._random, feed), VirtualClock(self, self._random)
         self._context, self._thread = copy_context(), threading.get_ident()
         self._outer_context = copy_context()
 

@@ -44,6 +44,7 @@ class Scheduler(asyncio.BaseEventLoop):
         self._readers: dict[int, asyncio.Handle] = {}
         self._log_waiters: list[asyncio.Future[None]] = []
         self._awaited_blocks: int | None = None
+        self._log_waiters_due_ns = NEVER_NS
         self._spins, self._is_interrupted = 0, False
         self._hangs_at_ns: int | None = None
         self._failure: BaseException | None = None
@@ -109,7 +110,11 @@ class Scheduler(asyncio.BaseEventLoop):
             if not future.done():
                 future.set_result(None)
         self._log_waiters.clear()
-        self._awaited_blocks = None
+        self._awaited_blocks, self._log_waiters_due_ns = None, NEVER_NS
+
+    def wake_log_waiters_after(self, delay_ns: int) -> None:
+        """End those waits after this delay at the latest. Unlike a timer, this does not hide a program that hangs."""
+        self._log_waiters_due_ns = min(self._log_waiters_due_ns, self.now_ns() + delay_ns)
 
     def block(self, seconds: float, blocks: int | None = None) -> None:
         """Let time pass without running a callback, at most until the log has more than `blocks`."""
@@ -126,7 +131,10 @@ class Scheduler(asyncio.BaseEventLoop):
         """Let some time pass, schedule the callbacks of the ready descriptors, and return the time."""
         if self._is_interrupted:
             self._raise_if_interrupted()
-        descriptors, now_ns, is_alarm_due = self.host.poll(until_ns, blocks)
+        due_ns = self._log_waiters_due_ns
+        descriptors, now_ns, is_alarm_due = self.host.poll(until_ns if until_ns < due_ns else due_ns, blocks)
+        if now_ns >= due_ns:
+            self.wake_log_waiters()
         for descriptor in descriptors:
             if descriptor == LOG:
                 self.wake_log_waiters()

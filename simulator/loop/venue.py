@@ -2,7 +2,7 @@
 
 import asyncio
 import weakref
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from functools import cached_property
 from random import Random
 from typing import TypeVar
@@ -20,11 +20,15 @@ from seriatim.recorder.follow.subscription import Subscription
 from seriatim.simulator._log import SimulatedLog
 from seriatim.simulator._subscription import SimulatedBus
 from seriatim.simulator.client import RECORDER_STOPPED, funds_query, orders_of
+from seriatim.simulator.feed._line import SimulatedFeed
+from seriatim.simulator.loop.feed import AwaitedLine
 from seriatim.simulator.loop.following import HostSource, InlineWorker
 from seriatim.simulator.loop.market import Line, Publisher
 from seriatim.simulator.loop.scheduler import Scheduler
 
 T = TypeVar("T")
+Feed = tuple[SimulatedFeed, Collection[str]]
+"""A venue's feed, and the names of the faults that a program's receivers meet."""
 QUERY_S = 0.001
 """The round trip of a query to a recorder."""
 
@@ -46,7 +50,8 @@ class VirtualLink:
 class VirtualVenue:
     """The value of `VIRTUAL.venue`."""
 
-    def __init__(self, scheduler: Scheduler, random: Random) -> None:
+    def __init__(self, scheduler: Scheduler, random: Random, feed: Feed | None) -> None:
+        self._feed = feed
         self._scheduler, self._host, self.random = scheduler, scheduler.host, random
         self._log = SimulatedLog(scheduler.host)
         self.bus = SimulatedBus(self._log)
@@ -67,9 +72,12 @@ class VirtualVenue:
         """Have `close_clients` close this client."""
         self._clients = [*(other for other in self._clients if not other._session.is_closed), client]
 
-    def line(self, books: Books) -> Line:
+    def line(self, books: Books, *, asks: bool, gap_max: int | None) -> Line | AwaitedLine:
         """Return the stream of a new receiver."""
-        return Line(self._publisher, books)
+        if self._feed is None:
+            return Line(self._publisher, books)
+        feed, fault_names = self._feed
+        return AwaitedLine(self._scheduler, feed, books, fault_names, asks=asks, gap_max=gap_max)
 
     def source(self, content: str, seq: int, index: int) -> HostSource:
         """Return the source of a new follower."""

@@ -110,7 +110,7 @@ async def trade_against(main, venue):
             ioc = TimeInForce.IMMEDIATE_OR_CANCEL
             await taker.submit(NewOrder(number, 1, side, random.randint(1, 10), price, time_in_force=ioc))
         venue.check()
-        await asyncio.sleep(1)
+        await asyncio.sleep(2)  # a snapshot of the feed may take over a second
         oracle.check()
         maker.cancel()
         await asyncio.sleep(6)

@@ -57,7 +57,12 @@ def test_it_quotes_requotes_and_leaves_no_order(tmp_path: Path, aeron_dir: str):
 
 
 @pytest.mark.parametrize(
-    "seeds", [3, pytest.param(40, marks=pytest.mark.system), pytest.param(1_000, marks=pytest.mark.soak)]
+    "seeds",
+    [
+        3,
+        pytest.param(40, marks=pytest.mark.system),
+        pytest.param(1_000, marks=[pytest.mark.soak, pytest.mark.timeout(1_800)]),
+    ],
 )
 def test_it_survives_simulated_faults(seeds: int):
     assert list(failures(None, seeds)) == []

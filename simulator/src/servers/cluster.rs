@@ -5,6 +5,7 @@ mod damage;
 mod half_broken;
 pub mod hold;
 mod inject;
+mod journals;
 mod lifecycle;
 mod operator;
 mod production;

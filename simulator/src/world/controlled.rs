@@ -4,6 +4,7 @@
 //! failing test can be reduced to the faults that it needs.
 
 mod production;
+pub mod publishers;
 
 use super::fault_schedule::FaultSchedule;
 use super::scheduler::{Actor, Scheduler};
@@ -26,6 +27,7 @@ use crate::timing::Timing;
 use client::config::{Claim, Config};
 use client::link::Slot;
 use production::Production;
+use publishers::PublisherView;
 use sequencer::client::missed::LastEvent;
 use sequencer::limits::TIME_JUMP_NS_MAX;
 use sequencer::replica::Replica;
@@ -81,6 +83,8 @@ pub struct ControlledWorld {
     observed_term: u64,
     /// `None` under fast timing.
     production: Option<Production>,
+    /// Empty until the caller first asks for them.
+    publishers: Vec<PublisherView>,
 }
 
 impl ControlledWorld {
@@ -104,6 +108,7 @@ impl ControlledWorld {
         Self {
             world,
             production,
+            publishers: Vec::new(),
             guest: None,
             timeline: Timeline::default(),
             injected: Vec::new(),
@@ -206,7 +211,19 @@ impl ControlledWorld {
         self.world.step_actor(has_faults);
         self.guest.iter_mut().for_each(|guest| guest.step(&mut self.world.context));
         self.observe_leader();
+        self.observe_publishers();
         (0..self.clients()).for_each(|client| self.observe(client));
+    }
+
+    /// Returns the view of each machine's market data publisher.
+    pub fn publishers(&mut self) -> &[PublisherView] {
+        self.publishers.resize(self.world.config.nodes, PublisherView::default());
+        self.observe_publishers();
+        &self.publishers
+    }
+
+    fn observe_publishers(&mut self) {
+        self.publishers.iter_mut().enumerate().for_each(|(index, view)| view.observe(index, &self.world));
     }
 
     fn observe_leader(&mut self) {

@@ -1,14 +1,27 @@
 from collections.abc import Callable, Sequence
 from typing import Final, Self, TypeAlias, final
 
+import numpy as np
 from typing_extensions import Buffer, disjoint_base
 
 from seriatim._core.client import Request, Session
 from seriatim._core.fix import Request as FixRequest
 from seriatim._core.importing import Player
+from seriatim._core.marketdata import Books, _Take
 from seriatim._core.replica import Replica, State
 
-__all__ = ["BacktestVenue", "FixGateways", "Host", "Link", "Run", "Venue", "count_names", "fault_names", "set_clock"]
+__all__ = [
+    "BacktestVenue",
+    "FixGateways",
+    "Host",
+    "Link",
+    "QueueReader",
+    "Run",
+    "Venue",
+    "count_names",
+    "fault_names",
+    "set_clock",
+]
 
 _Outcome: TypeAlias = tuple[int, int, list[tuple[str, int]], str | None]
 """The fields of a `RunResult`."""
@@ -80,6 +93,9 @@ class Venue(Host):
     def leader(self) -> int | None: ...
     def has_converged(self) -> bool:
         """True if the node runs, or a leader does and the other members have caught up with it."""
+    def publishers(self) -> list[tuple[int, tuple[int, int] | None]]:
+        """For each member's publisher: its blocks, and the last time at which it sent heartbeats, with their lag."""
+    def client_clock_ns(self) -> int: ...
     def set_udp_blocked(self, is_blocked: bool) -> None: ...
     def set_recorder_absent(self, is_absent: bool) -> None: ...
     def end_faults(self) -> None:
@@ -184,3 +200,26 @@ class FixGateways:
         """Make `Host.poll` report the descriptor once, when it is readable."""
     def shut_down(self, descriptor: int) -> None: ...
     def close(self, descriptor: int) -> None: ...
+
+_Packets: TypeAlias = tuple[np.ndarray, np.ndarray, np.ndarray]
+
+@final
+class QueueReader:
+    """The production feed reader, with a line to each of the `publishers`, whose packets the caller sends."""
+
+    def __new__(cls, books: Books, publishers: int, asks: bool, gap_max: int | None) -> Self: ...
+    def send(self, publisher: int, packets: _Packets) -> None: ...
+    def send_snapshot(self, publisher: int, packets: _Packets) -> None: ...
+    def respond(self, publisher: int, packets: _Packets) -> None: ...
+    def takes_snapshots(self, publisher: int) -> bool: ...
+    def take_requests(self, publisher: int) -> list[bytes]: ...
+    def poll(self, take: _Take | None, now_ns: int) -> int:
+        """Apply the packets so far, and return the time at which the next poll is due."""
+    def close(self) -> None: ...
+    @property
+    def requests_sent(self) -> int: ...
+    def live_publishers(self, now_ns: int) -> int: ...
+    def is_silent(self, now_ns: int) -> bool: ...
+    def lag_s(self, now_ns: int) -> float: ...
+    def is_current(self, now_ns: int) -> bool: ...
+    def explain(self, channels: str, now_ns: int) -> str: ...

@@ -225,12 +225,14 @@ impl Books {
 }
 
 /// Data, and the offsets and lengths of the packets in it.
-type Packets<'py> = (Buffer<'py, u8>, Buffer<'py, i64>, Buffer<'py, i64>);
+pub type Packets<'py> = (Buffer<'py, u8>, Buffer<'py, i64>, Buffer<'py, i64>);
 /// The memory of a structured array.
 type Rows<'py> = Bound<'py, PyByteArray>;
 
 /// Returns the packets, if all of them lie within the data.
-fn split<'a>((data, offsets, lengths): &'a Packets<'_>) -> PyResult<impl Iterator<Item = &'a [u8]> + Send + use<'a>> {
+pub fn split<'a>(
+    (data, offsets, lengths): &'a Packets<'_>,
+) -> PyResult<impl Iterator<Item = &'a [u8]> + Send + use<'a>> {
     let (data, offsets, lengths): (&[u8], &[i64], &[i64]) = (data, offsets, lengths);
     if offsets.len() != lengths.len() {
         return Err(PyValueError::new_err(format!(
@@ -250,7 +252,7 @@ fn split<'a>((data, offsets, lengths): &'a Packets<'_>) -> PyResult<impl Iterato
 }
 
 /// Converts a lag to seconds; infinite if it is unknown.
-pub(super) fn seconds(lag_ns: i64) -> f64 {
+pub fn seconds(lag_ns: i64) -> f64 {
     if lag_ns == i64::MAX { f64::INFINITY } else { lag_ns as f64 / 1e9 }
 }
 

@@ -5,9 +5,11 @@ mod market;
 mod reader;
 mod shared_books;
 
-pub use books::Books;
+pub use books::{Books, Packets, seconds, split};
 pub use market::{Market, MarketHandle};
 use pyo3::prelude::*;
+pub use reader::outcome;
+pub use shared_books::SharedBooks;
 
 #[pymodule(submodule)]
 pub mod marketdata {

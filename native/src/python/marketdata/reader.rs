@@ -186,7 +186,7 @@ fn warning(notice: Notice) -> Warning {
 }
 
 /// Raises the error of a poll's `take`, or else its own.
-pub(super) fn outcome((result, error): (Result<(), FeedChanged>, Option<PyErr>)) -> PyResult<()> {
+pub fn outcome((result, error): (Result<(), FeedChanged>, Option<PyErr>)) -> PyResult<()> {
     error.map_or_else(|| result.map_err(|FeedChanged(text)| exception("FeedChanged", (text,))), Err)
 }
 

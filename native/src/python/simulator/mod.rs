@@ -2,6 +2,7 @@
 
 mod backtest;
 pub(super) mod clock;
+mod feed;
 mod fix;
 mod host;
 mod link;
@@ -22,6 +23,8 @@ pub mod simulator {
     use super::backtest::BacktestVenue;
     #[pymodule_export]
     use super::clock::set_clock;
+    #[pymodule_export]
+    use super::feed::QueueReader;
     #[pymodule_export]
     use super::fix::FixGateways;
     #[pymodule_export]

@@ -17,6 +17,9 @@ use std::collections::BTreeSet;
 /// Virtual time, kind, client or member, number and data.
 type TimelineEntry = (i64, &'static str, usize, u64, Vec<u8>);
 
+/// A publisher's blocks, and the time and the lag of its last heartbeat.
+type Publisher = (usize, Option<(i64, i64)>);
+
 /// The fields of `seriatim.simulator._timing.Timeouts`.
 #[derive(FromPyObject)]
 struct TimeoutFields {
@@ -146,6 +149,14 @@ impl Venue {
 
     fn has_converged(&self) -> PyResult<bool> {
         self.with(|venue| venue.has_converged())
+    }
+
+    fn publishers(&self) -> PyResult<Vec<Publisher>> {
+        self.with(|venue| venue.publishers().iter().map(|view| (view.blocks, view.heartbeat)).collect())
+    }
+
+    fn client_clock_ns(&self) -> PyResult<i64> {
+        self.with(|venue| venue.client_clock_ns())
     }
 
     fn set_udp_blocked(&self, is_blocked: bool) -> PyResult<()> {

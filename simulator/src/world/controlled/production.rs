@@ -44,6 +44,7 @@ impl ControlledWorld {
             Some(Actor::Server(_)) => self.observe_leader(),
             _ => {}
         }
+        self.observe_publishers();
         if let Some((scheduled, clients)) = due.filter(|_| has_faults && self.is_selected(next.number)) {
             self.inject_scheduled(scheduled, victim, &clients);
         }
