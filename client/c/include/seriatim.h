@@ -562,7 +562,8 @@ typedef struct SeriatimClient SeriatimClient;
 // `seriatim_receiver_poll` and in the waits. One thread at a time may use a receiver: an overlapping call fails.
 typedef struct SeriatimReceiver SeriatimReceiver;
 
-// Receives each message of some topics once, in log order, also through failovers. Calls of several threads take turns.
+// Receives each message of some topics once, in log order, also through failovers. Calls of several threads take
+// turns.
 typedef struct SeriatimSubscription SeriatimSubscription;
 
 // The last event of its session that a program has, together with all before it.
@@ -1163,8 +1164,8 @@ SeriatimStatus seriatim_instruments(const struct SeriatimClient *client,
                                     size_t capacity,
                                     size_t *count);
 
-// Queries the wallets of the session's owner, after all that the venue has acknowledged. It writes the first `capacity`
-// of them, and sets `*count` to the number of all.
+// Queries the wallets of the session's owner, after all that the venue has acknowledged. It writes the first
+// `capacity` of them, and sets `*count` to the number of all.
 SeriatimStatus seriatim_balances(const struct SeriatimClient *client,
                                  struct SeriatimBalance *balances,
                                  size_t capacity,
@@ -1226,8 +1227,8 @@ SeriatimStatus seriatim_unsubscribe(struct SeriatimSubscription *subscription);
 
 // Publishes a message like `seriatim_publish`, and writes the first reply to it to `*reply`.
 //
-// It returns `SERIATIM_STATUS_NO_RESPONSE` if there is none `timeout_ns` after the ack. Repeated with the same `key` in
-// the same session, it publishes nothing and returns the reply to the first request.
+// It returns `SERIATIM_STATUS_NO_RESPONSE` if there is none `timeout_ns` after the ack. Repeated with the same `key`
+// in the same session, it publishes nothing and returns the reply to the first request.
 SeriatimStatus seriatim_request(const struct SeriatimClient *client,
                                 const char *topic,
                                 const void *payload,
