@@ -86,6 +86,7 @@ class RemoteSource:
 
     def _open(self) -> None:
         self._link = self._recorders.link
+        self._fd: int | None = None
         self._read = self._open_stream(self._link, self._position)
 
     @property
@@ -159,9 +160,10 @@ class RemoteSource:
         self._link.wake(self._read)
 
     def fileno(self) -> int:
-        fd = self._link.fileno()
-        self.wake()  # the descriptor may be new
-        return fd
+        if self._fd is None:
+            self._fd = self._link.fileno()
+            self.wake()
+        return self._fd
 
     def clear(self) -> None:
         self._link.clear()

@@ -2,7 +2,6 @@
 
 import asyncio
 from collections.abc import Iterator
-from contextlib import closing
 from dataclasses import replace
 from decimal import Decimal
 from pathlib import Path
@@ -10,7 +9,6 @@ from pathlib import Path
 import pytest
 
 from seriatim import Node
-from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim.auth.users import User
 from seriatim.client import AsyncClient, Client, Link, _funds, administer
 from seriatim.client._funds import query_funds
@@ -128,10 +126,8 @@ def test_balances_include_another_sessions_acknowledged_deposit(tmp_path: Path, 
         recording(RecorderConfig(log=tmp_path / "log", **settings)),
         Client(config) as bank,
         Client(config) as client,
-        closing(RecorderConnectionPool()) as pool,
     ):
         administer(bank, Asset("USD", 0))
-        query = client._funds_query(all_owners=False)
         for number in range(1, 50):
             administer(bank, Deposit("bank", number, "", "USD", 1))
-            assert query(pool).balances[0].total == number  # a new connection would give the journal time
+            assert client.balances()[0].total == number  # a new connection would give the journal time

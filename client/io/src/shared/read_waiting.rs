@@ -38,8 +38,10 @@ pub(super) struct ReadWaiters {
 impl ReadWaiters {
     /// Wakes a thread to take the poller's place. The newest one is the least likely to leave soon.
     fn ensure_poller(&mut self) {
-        if !self.has_poller {
-            self.sleepers.pop_last().map(|(_, sleeper)| sleeper.wake());
+        if !self.has_poller
+            && let Some((_, sleeper)) = self.sleepers.pop_last()
+        {
+            sleeper.wake();
         }
     }
 }
