@@ -148,7 +148,7 @@ def test_queries_return_what_python_gets(library: Library, venue: SupervisedVenu
     with library.connect(aeron_dir=venue.aeron_dir, name="desk", timeout_ns=TIMEOUT_NS) as client:
         rows, count = np.zeros(1, LIVE_ORDER), ffi.new("size_t *")
         last_event = client.get("orders", "uint64_t", ffi.from_buffer("SeriatimLiveOrder[]", rows), 1, count)
-        assert (count[0], last_event, rows.tobytes()) == (2, orders.last_event, orders.orders[:1].tobytes())
+        assert (count[0], last_event, rows.tobytes()) == (2, orders.last_event.number, orders.orders[:1].tobytes())
         wallets = ffi.new("SeriatimBalance[2]")
         assert client.get("balances", "size_t", wallets, 2) == len(balances)
         found = [(it.account, *map(ffi.string, (it.asset, it.total.text, it.held.text))) for it in wallets]
