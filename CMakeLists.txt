@@ -35,33 +35,18 @@ add_subdirectory(${AERON_SOURCE} aeron EXCLUDE_FROM_ALL SYSTEM)
 # Our additions to the driver use Aeron's internal structs, so they are compiled with its definitions.
 file(GLOB ADDITIONS CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/aeron/io/c/*.c)
 target_sources(aeron_driver_static PRIVATE ${ADDITIONS})
-# See term_cleaning.c. A fortified memset is inline, and would keep its own body under the new name.
-set_source_files_properties(${AERON_SOURCE}/aeron-driver/src/main/c/aeron_ipc_publication.c
-    TARGET_DIRECTORY aeron_driver_static
-    PROPERTIES COMPILE_OPTIONS "-U_FORTIFY_SOURCE;-Dmemset=seriatim_clean_term")
-# Makes one of the driver's files call our `seriatim_NAME` in place of each `aeron_NAME`.
-function(redirect_calls file)
-    foreach (name ${ARGN})
-        set_property(SOURCE ${AERON_SOURCE}/aeron-driver/src/main/c/${file} TARGET_DIRECTORY aeron_driver_static
-            APPEND PROPERTY COMPILE_DEFINITIONS aeron_${name}=seriatim_${name})
-    endforeach ()
-endfunction()
-# To driver_idle.c.
-redirect_calls(aeron_driver.c driver_conductor_init)
-# To name_lookups.c.
-redirect_calls(aeron_driver.c driver_conductor_on_close)
-redirect_calls(aeron_name_resolver.c address_split)
-redirect_calls(aeron_driver_conductor.c address_split mpsc_rb_controlled_read
-    driver_native_resource_agent_proxy_parse_udp_channel driver_native_resource_agent_proxy_resolve_address)
-redirect_calls(aeron_driver_conductor_proxy.c
-    driver_conductor_on_re_resolve_endpoint driver_conductor_on_re_resolve_control)
-# To partial_sends.c.
-redirect_calls(aeron_network_publication.c alloc send_channel_send send_channel_send_endpoint_address
-    retransmit_handler_on_nak retransmit_handler_process_timeouts)
-# To path_mtu.c.
-redirect_calls(aeron_driver_conductor.c publication_image_on_time_event)
-# To stream_admission.c.
-redirect_calls(aeron_driver_conductor_proxy.c driver_conductor_on_create_publication_image)
+set(REDIRECTS ${CMAKE_SOURCE_DIR}/aeron/io/c/redirects.txt)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${REDIRECTS})
+file(STRINGS ${REDIRECTS} redirects REGEX "^[a-z]")
+foreach (redirect ${redirects})
+    separate_arguments(redirect)
+    list(POP_FRONT redirect file macro)
+    set(source SOURCE ${AERON_SOURCE}/aeron-driver/src/main/c/${file} TARGET_DIRECTORY aeron_driver_static)
+    set_property(${source} APPEND PROPERTY COMPILE_DEFINITIONS ${macro})
+    if (macro MATCHES "^memset=") # a fortified memset is inline, and would keep its own body under the new name
+        set_property(${source} APPEND PROPERTY COMPILE_OPTIONS -U_FORTIFY_SOURCE)
+    endif ()
+endforeach ()
 
 # --- The Rust cores -------------------------------------------------------------------------------------------------
 set(CARGO_TARGET ${CMAKE_SOURCE_DIR}/target) # Cargo's default, so that `cargo test` reuses what is compiled here

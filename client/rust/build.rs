@@ -1,16 +1,15 @@
-//! Compiles Aeron's C client. The Python extension does not use this crate: CMake builds its Aeron, with the driver.
+//! Compiles Aeron's C client and, with the feature `driver`, its media driver. The Python extension does not use this
+//! crate: CMake builds its Aeron.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::{env, fs};
 
 const SOURCE_MANIFEST: &str = "../../native/aeron-source/Cargo.toml";
-const ADDITIONS: [&str; 4] = [
-    "../../aeron/io/c/client_commands.c",
-    "../../aeron/io/c/client_conductor.c",
-    "../../aeron/io/c/client_warnings.c",
-    "../../aeron/io/c/clock_steps.c",
-];
+const ADDITIONS: &str = "../../aeron/io/c";
+const CLIENT_ADDITIONS: [&str; 4] = ["client_commands.c", "client_conductor.c", "client_warnings.c", "clock_steps.c"];
+const DRIVER_SETTINGS: &str = "src/driver/settings.c";
 /// The results of Aeron's CMake checks on Linux without libbsd.
 const DEFINITIONS: [&str; 7] = [
     "_DEFAULT_SOURCE",
@@ -21,11 +20,11 @@ const DEFINITIONS: [&str; 7] = [
     "HAVE_POSIX_MEMALIGN",
     "HAVE_STRUCT_MMSGHDR",
 ];
+const DRIVER_DEFINITIONS: [&str; 5] = ["AERON_DRIVER", "HAVE_EPOLL", "HAVE_POLL", "HAVE_RECVMMSG", "HAVE_SENDMMSG"];
 
 fn main() {
-    println!("cargo::rerun-if-changed={SOURCE_MANIFEST}");
-    for file in ADDITIONS {
-        println!("cargo::rerun-if-changed={file}");
+    for path in [SOURCE_MANIFEST, ADDITIONS, DRIVER_SETTINGS] {
+        println!("cargo::rerun-if-changed={path}");
     }
     assert_eq!(env::var("CARGO_CFG_TARGET_OS").as_deref(), Ok("linux"), "the client runs only on Linux");
     let aeron = aeron_source();
@@ -45,13 +44,36 @@ fn main() {
         .std("gnu11")
         .warnings(false)
         .include(&client)
-        .include(&driver)
-        .files(c_files(&client))
-        .file(driver.join("aeron_driver_context.c")) // for `aeron_is_driver_active`; the linker drops the rest
-        .files(ADDITIONS)
-        // The crates that call Aeron follow this one on the linker's command line.
-        .link_lib_modifier("+whole-archive")
-        .compile("seriatim_aeron");
+        .include(&driver);
+    if env::var_os("CARGO_FEATURE_DRIVER").is_some() {
+        add_driver(&mut build, &driver);
+    } else {
+        build.file(driver.join("aeron_driver_context.c")); // for `aeron_is_driver_active`; the linker drops the rest
+        build.files(CLIENT_ADDITIONS.map(|name| Path::new(ADDITIONS).join(name)));
+    }
+    // The crates that call Aeron follow this one on the linker's command line.
+    build.files(c_files(&client)).link_lib_modifier("+whole-archive").compile("seriatim_aeron");
+}
+
+/// Adds the driver's files and all our additions to a build that has no files yet.
+fn add_driver(build: &mut cc::Build, driver: &Path) {
+    for name in DRIVER_DEFINITIONS {
+        build.define(name, None);
+    }
+    let list = fs::read_to_string(Path::new(ADDITIONS).join("redirects.txt")).expect("the list is readable");
+    let mut redirected = BTreeMap::new();
+    for (file, definition) in list.lines().filter(|line| !line.starts_with('#')).filter_map(|it| it.split_once(' ')) {
+        let own_build = redirected.entry(driver.join(file)).or_insert_with(|| build.clone());
+        own_build.flag(format!("-D{definition}"));
+        if definition.starts_with("memset=") {
+            own_build.flag("-U_FORTIFY_SOURCE"); // a fortified memset is inline, and would keep its own body
+        }
+    }
+    let is_plain = |file: &PathBuf| !redirected.contains_key(file) && !file.ends_with("aeronmd.c");
+    build.files(c_files(driver).into_iter().filter(is_plain)).files(c_files(ADDITIONS.as_ref())).file(DRIVER_SETTINGS);
+    for (file, mut own_build) in redirected {
+        build.objects(own_build.file(file).compile_intermediates());
+    }
 }
 
 /// Returns the directory of Aeron's sources, which Cargo downloads and verifies, as in `native/aeron_source.py`.

@@ -7,3 +7,5 @@ pub mod connection;
 pub mod feed;
 pub mod shared;
 pub mod transport;
+
+pub use aeron_client::last_error;

@@ -4,6 +4,8 @@
 mod blocking;
 mod command;
 mod config;
+#[cfg(feature = "driver")]
+mod driver;
 mod event;
 mod key_file;
 pub mod marketdata;
@@ -18,6 +20,8 @@ pub use client::reader::tables::{Listing, SessionOrders};
 pub use client::reader::{Message, Position, ReadError};
 pub use command::Command;
 pub use config::Config;
+#[cfg(feature = "driver")]
+pub use driver::MediaDriver;
 pub use engine::command::{
     Attributes, CancelOrder, Decimal, ExecInst, ExtendedOrder, MassCancel, NewOrder, Optional, OptionalSide, OrdType,
     ReduceOrder, ReplaceOrder, SelfTradePrevention, Side, TimeInForce,

@@ -28,6 +28,12 @@ ASLEEP_COUNTER_TYPE_ID = lib.SERIATIM_FUTEX_WORD_TYPE_ID
 """Type of the Aeron counters that hold the futex words of parked threads: `aeron/io/src/parking.rs`."""
 UDP_BATCHING = {"sender_io_vector_capacity": 32, "max_messages_per_send": 32, "poller_iteration_threshold": 1}
 """Settings that save system calls. None is applied if an Aeron environment variable sets any of them."""
+OVERRIDES: dict[tuple[str, ...], tuple[str, ...]] = {
+    tuple(UDP_BATCHING): tuple(f"AERON_{AERON_NAMES[name].upper()}" for name in UDP_BATCHING),
+    ("timer_interval_ns",): ("AERON_TIMER_INTERVAL",),
+    ("mtu_bytes",): ("AERON_MTU_LENGTH",),
+}
+"""Maps groups of settings to Aeron's environment variables. If one of those is set, the group is left to Aeron."""
 LIVENESS_SETTINGS = ("client_liveness_timeout_ns", "image_liveness_timeout_ns")
 
 
@@ -38,11 +44,10 @@ def start_driver(aeron_dir: str, spins: bool = False, liveness_s: float | None =
     """
     aeron_dir = driver_folder(aeron_dir)
     check_startable(aeron_dir)
-    is_tuned = any(f"AERON_{AERON_NAMES[name].upper()}" in os.environ for name in UDP_BATCHING)
-    settings: dict[str, Any] = DRIVER_SETTINGS | ({} if is_tuned else UDP_BATCHING)
-    for name, variable in (("timer_interval_ns", "AERON_TIMER_INTERVAL"), ("mtu_bytes", "AERON_MTU_LENGTH")):
-        if os.environ.get(variable):
-            del settings[name]
+    overridden = {name for names, variables in OVERRIDES.items() if any(map(os.getenv, variables)) for name in names}
+    settings: dict[str, Any] = {
+        name: value for name, value in (DRIVER_SETTINGS | UDP_BATCHING).items() if name not in overridden
+    }
     if liveness_s is not None:
         settings |= dict.fromkeys(LIVENESS_SETTINGS, round(liveness_s * 1e9))
     return MediaDriver(aeron_dir, idle="spin" if spins else "backoff", **settings)
