@@ -50,6 +50,7 @@ nav:
       - guides/python-client.md
       - guides/typed-events.md
       - guides/rust-and-c.md
+      - guides/java.md
       - guides/fix.md
       - guides/http.md
       - guides/http-bot.md

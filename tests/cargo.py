@@ -10,7 +10,12 @@ from pathlib import Path
 
 ROOT = Path(__file__).parents[1]
 HEADER_CRATE = "seriatim-c-header"
-PACKAGE_SETS = {"workspace": ("--workspace", "--exclude", HEADER_CRATE), "header": ("--package", HEADER_CRATE)}
+JAVA_CRATE = "seriatim-java"
+"""It has no tests of its own, and would make the Rust client compile the media driver."""
+PACKAGE_SETS = {
+    "workspace": ("--workspace", "--exclude", HEADER_CRATE, "--exclude", JAVA_CRATE),
+    "header": ("--package", HEADER_CRATE),
+}
 """Cargo unifies the features of the packages that it is given, so another selection would compile crates again."""
 
 

@@ -12,13 +12,18 @@ import pytest
 BUILD = Path(__file__).parents[1] / "build" / "java"
 
 
+def require_jdk() -> None:
+    """Skip the test if the JDK or Maven is missing."""
+    for tool in ("java", "javac", "mvn"):
+        if shutil.which(tool) is None:
+            pytest.skip(f"needs a JDK and Maven; there is no {tool} here")
+
+
 def class_path(folder: Path) -> str:
     """Return the class path of the programs in `folder`, which has a pom.xml. The compiled classes are cached for
     all workers and runs. Skips the test if the JDK, Maven or the jars are missing.
     """
-    for tool in ("java", "javac", "mvn"):
-        if shutil.which(tool) is None:
-            pytest.skip(f"needs a JDK and Maven; there is no {tool} here")
+    require_jdk()
     pom, sources = folder / "pom.xml", sorted(folder.glob("*.java"))
     inputs = os.fsencode(os.path.realpath(shutil.which("javac") or "")), *map(Path.read_bytes, (pom, *sources))
     out = BUILD / hashlib.sha256(b"".join(inputs)).hexdigest()[:16]

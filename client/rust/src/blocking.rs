@@ -142,6 +142,12 @@ impl Client {
         self.link.close().and(delivered)
     }
 
+    /// Returns the link and the session's slot, for a binding that waits in its own way.
+    #[doc(hidden)]
+    pub fn parts(&self) -> (&SharedLink, Slot) {
+        (&self.link, self.slot)
+    }
+
     /// Waits for a goal, and returns with the link still locked, so the goal still holds.
     #[inline]
     fn wait_for(&self, goal: Goal, timeout_ns: i64) -> Result<Guard<'_>, Error> {

@@ -32,7 +32,8 @@ impl Key {
         Self { life: Some(life), ..self }
     }
 
-    fn checked(self) -> Result<TimedKey, Error> {
+    #[doc(hidden)]
+    pub fn checked(self) -> Result<TimedKey, Error> {
         let key =
             self.key.filter(|_| self.life != Some(Duration::ZERO)).map(|key| (key, self.life.map_or(0, nanoseconds)));
         key.ok_or_else(|| Error::InvalidArgument("a key must not be empty or all zeros, nor its life zero".into()))

@@ -1,0 +1,19 @@
+//! The native methods of the Java client, on the Rust client.
+//!
+//! The hot paths exchange rows in direct buffers. All else crosses as byte arrays, in the format of [`wire`]. A Java
+//! object holds the address of its native half, which is freed only once that object is unreachable. Its native methods
+//! are instance methods, so the JVM keeps it reachable while they run.
+
+// The JVM is the only caller, and the paragraph above states the contract of the addresses once.
+#![allow(clippy::missing_safety_doc)]
+
+mod calls;
+mod command;
+mod config;
+mod driver;
+mod failure;
+mod jni;
+mod layout;
+mod sending;
+mod session;
+mod wire;

@@ -1,0 +1,174 @@
+//! The native methods of `Session.java` and `Event.java`.
+
+use crate::calls::{Call, Calls};
+use crate::command::{Row, read_body};
+use crate::config;
+use crate::failure::Failure;
+use crate::jni::{Address, Buffer, Bytes, Env, This};
+use crate::sending::{Command, Messages, Start, Turn, Wanted, read_key};
+use crate::wire::{Reader, Writer};
+use client::config::MS_NS;
+use client::wait::{Goal, Wait};
+use client_io::shared::Guard;
+use seriatim_client::{Client, EventRow, PublishError};
+
+/// Interval at which a wait looks for an interrupt, unless it is parked. A park lasts at most 100 ms.
+pub const INTERRUPT_INTERVAL_NS: i64 = 10 * MS_NS;
+
+struct Session {
+    client: Client,
+    calls: Calls,
+}
+
+fn begin(start: Start, link: &mut Guard, arguments: &mut Reader) -> Result<Box<dyn Call>, Failure> {
+    Ok(match arguments.text() {
+        "turn" => Box::new(Turn(start.wait(Goal::LoggedOn(start.slot)))),
+        "submit" => Box::new(Command::new(start, read_body(arguments)?, Wanted::Number)),
+        "call" => Box::new(Command::new(start, read_body(arguments)?, Wanted::Events)),
+        "outcome" => Box::new(Command::query(start, link, arguments.number())?),
+        "publish" => {
+            let (topic, key, mut body) = (arguments.text(), read_key(arguments)?, Vec::new());
+            client::publish::encode(topic, arguments.bytes(), key, &mut body).map_err(PublishError::from)?;
+            Box::new(Command::new(start, body, Wanted::Seq))
+        }
+        "publishMany" => Box::new(Messages::new(start, link, arguments)?),
+        other => unreachable!("there is no call {other}"),
+    })
+}
+
+#[unsafe(no_mangle)]
+extern "system" fn Java_seriatim_client_Session_connect(env: Env, _: This, settings: Bytes) -> Address<Session> {
+    env.guarded(|| {
+        let client = Client::connect(&config::read(&mut Reader(&env.read(&settings))))?;
+        Ok(Address::new(Session { client, calls: Calls::default() }))
+    })
+}
+
+#[unsafe(no_mangle)]
+extern "system" fn Java_seriatim_client_Session_free(env: Env, _: This, session: Address<Session>) {
+    env.guarded(|| {
+        session.free();
+        Ok(())
+    });
+}
+
+#[unsafe(no_mangle)]
+extern "system" fn Java_seriatim_client_Session_id(env: Env, _: This, session: Address<Session>) -> i32 {
+    env.guarded(|| Ok(session.get().client.session() as i32))
+}
+
+#[unsafe(no_mangle)]
+extern "system" fn Java_seriatim_client_Session_lastEvent(env: Env, _: This, session: Address<Session>) -> Bytes {
+    env.guarded(|| {
+        let last = session.get().client.last_event()?;
+        Ok(env.array(&Writer::default().number(last.number).number(last.epoch.into()).0))
+    })
+}
+
+/// Sends the rows `from..to`, and writes their numbers. Returns their count, or -1 if it must wait for its turn.
+#[unsafe(no_mangle)]
+extern "system" fn Java_seriatim_client_Session_send(
+    env: Env,
+    _: This,
+    session: Address<Session>,
+    mut commands: Buffer,
+    from: i32,
+    to: i32,
+) -> i32 {
+    env.guarded(|| {
+        let Session { client, calls } = session.get();
+        let ((link, slot), has_unsent) = (client.parts(), calls.has_unsent());
+        if has_unsent || !link.lock()?.is_writable(slot, link.now_ns())? {
+            return Ok(-1);
+        }
+        // SAFETY: every bit pattern is a valid row.
+        let rows = &mut unsafe { env.rows::<Row>(&mut commands) }[from as usize..to as usize];
+        let numbers = client.send(rows)?;
+        Ok(numbers.zip(rows).map(|(number, row)| row.number = number).count() as i32)
+    })
+}
+
+#[unsafe(no_mangle)]
+extern "system" fn Java_seriatim_client_Session_poll(
+    env: Env,
+    _: This,
+    session: Address<Session>,
+    mut events: Buffer,
+) -> i32 {
+    // SAFETY: an event is a row of integers.
+    env.guarded(|| Ok(session.get().client.poll(unsafe { env.rows(&mut events) })?.len() as i32))
+}
+
+#[unsafe(no_mangle)]
+extern "system" fn Java_seriatim_client_Session_await(
+    env: Env,
+    _: This,
+    session: Address<Session>,
+    timeout_ns: i64,
+) -> bool {
+    env.guarded(|| {
+        let (link, slot) = session.get().client.parts();
+        let mut wait = Wait::new(Goal::Events(slot), timeout_ns, link.now_ns());
+        while !link.wait(&mut wait, INTERRUPT_INTERVAL_NS)? {
+            env.check_interrupt()?;
+        }
+        Ok(link.lock()?.session(slot).events().available(1) > 0)
+    })
+}
+
+#[unsafe(no_mangle)]
+extern "system" fn Java_seriatim_client_Session_start(
+    env: Env,
+    _: This,
+    session: Address<Session>,
+    id: i64,
+    arguments: Bytes,
+) -> Bytes {
+    env.guarded(|| {
+        let (Session { client, calls }, arguments) = (session.get(), env.read(&arguments));
+        let (link, slot) = client.parts();
+        let results = calls.start(link, id as u64, |link, now_ns| {
+            begin(Start { slot, timeout_ns: link.config().timeout_ns, now_ns }, link, &mut Reader(&arguments))
+        })?;
+        Ok(env.array(&results.0))
+    })
+}
+
+#[unsafe(no_mangle)]
+extern "system" fn Java_seriatim_client_Session_abandon(
+    env: Env,
+    _: This,
+    session: Address<Session>,
+    id: i64,
+) -> Bytes {
+    env.guarded(|| {
+        let Session { client, calls } = session.get();
+        Ok(calls.abandon(client.parts().0, id as u64)?.map(|text| env.array(text.as_bytes())).unwrap_or_default())
+    })
+}
+
+#[unsafe(no_mangle)]
+extern "system" fn Java_seriatim_client_Session_nextResults(env: Env, _: This, session: Address<Session>) -> Bytes {
+    env.guarded(|| {
+        let Session { client, calls } = session.get();
+        Ok(calls.next_results(client.parts().0)?.map(|results| env.array(&results.0)).unwrap_or_default())
+    })
+}
+
+#[unsafe(no_mangle)]
+extern "system" fn Java_seriatim_client_Session_close(env: Env, _: This, session: Address<Session>) {
+    env.guarded(|| {
+        let closed = session.get().client.close();
+        session.get().calls.close();
+        Ok(closed?)
+    });
+}
+
+/// Returns the fee of a row as a decimal number, or null.
+#[unsafe(no_mangle)]
+extern "system" fn Java_seriatim_client_Event_fee(env: Env, _: This, row: Bytes) -> Bytes {
+    env.guarded(|| {
+        let row = EventRow::from_le_bytes(&env.read(&row).try_into().expect("the array holds one row"));
+        Ok(row.fee().map(|fee| env.array(fee.to_string().as_bytes())).unwrap_or_default())
+    })
+}

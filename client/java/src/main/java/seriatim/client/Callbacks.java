@@ -1,0 +1,69 @@
+package seriatim.client;
+
+import java.util.ArrayDeque;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Runs the completions of a client's futures, and so the program's callbacks, in order on one thread. If one is slow,
+ * another thread continues with the rest. So a callback may block, even on a later future.
+ */
+final class Callbacks implements Executor {
+    private static final Executor LATER = CompletableFuture.delayedExecutor(10, TimeUnit.MILLISECONDS, Threads.POOL);
+
+    private final Queue<Runnable> queue = new ArrayDeque<>();
+    /** Identifies the thread that may take the next task; null if there is none. */
+    private Object worker;
+
+    private long taken;
+    private boolean isWatched;
+
+    @Override
+    public synchronized void execute(Runnable task) {
+        queue.add(task);
+        if (worker == null) {
+            replaceWorker();
+        } else if (!isWatched) {
+            watch();
+        }
+    }
+
+    private void replaceWorker() {
+        Object own = new Object();
+        Threads.POOL.execute(() -> {
+            for (Runnable task = take(own); task != null; task = take(own)) {
+                task.run();
+            }
+        });
+        worker = own;
+    }
+
+    private synchronized Runnable take(Object own) {
+        if (worker != own) {
+            return null;
+        }
+        if (queue.isEmpty()) {
+            worker = null;
+        }
+        taken++;
+        return queue.poll();
+    }
+
+    private void watch() {
+        long seen = taken;
+        isWatched = true;
+        LATER.execute(() -> check(seen));
+    }
+
+    private synchronized void check(long seen) {
+        isWatched = false;
+        if (!queue.isEmpty()) {
+            watch();
+            if (taken == seen) {
+                replaceWorker();
+            }
+        }
+    }
+}

@@ -1,0 +1,204 @@
+package seriatim.client;
+
+import seriatim.messages.RefusalReason;
+import seriatim.messages.RejectReason;
+
+/**
+ * An error of the client, whose message says what to do. The base class itself means that the operating system has
+ * refused a resource, or that the library has a fault.
+ */
+@SuppressWarnings("serial")
+public class SeriatimException extends RuntimeException {
+    SeriatimException(String message) {
+        super(message);
+    }
+
+    /** The client was closed. The call's command, if any, was not sent. */
+    public static final class Closed extends SeriatimException {
+        Closed(String message) {
+            super(message);
+        }
+    }
+
+    /** The node or the media driver is unreachable. The call's command, if any, was not sent. */
+    public static final class Disconnected extends SeriatimException {
+        Disconnected(String message) {
+            super(message);
+        }
+    }
+
+    /** No server has responded in time. The call's command, if any, was not sent. */
+    public static final class NoResponse extends SeriatimException {
+        NoResponse(String message) {
+            super(message);
+        }
+    }
+
+    /** The node has refused the logon. */
+    public static final class LogonRefused extends SeriatimException {
+        private final RefusalReason reason;
+
+        LogonRefused(String message, RefusalReason reason) {
+            super(message);
+            this.reason = reason;
+        }
+
+        /** Returns the node's reason. */
+        public RefusalReason reason() {
+            return reason;
+        }
+    }
+
+    /** The venue was restored from a backup that ends before this client's position. */
+    public static final class Restored extends SeriatimException {
+        private final long lastEvent;
+
+        Restored(String message, long lastEvent) {
+            super(message);
+            this.lastEvent = lastEvent;
+        }
+
+        /** Returns the last of the session's events that the backup has; 0 if it has none. */
+        public long lastEvent() {
+            return lastEvent;
+        }
+    }
+
+    /** Another client has logged on to this session. */
+    public static final class TakenOver extends SeriatimException {
+        TakenOver(String message) {
+            super(message);
+        }
+    }
+
+    /** The session has logged off. */
+    public static final class SessionEnded extends SeriatimException {
+        SessionEnded(String message) {
+            super(message);
+        }
+    }
+
+    /** A command was refused before it entered the log. */
+    public static final class CommandRefused extends SeriatimException {
+        private final long number;
+        private final RefusalReason reason;
+
+        CommandRefused(String message, long number, RefusalReason reason) {
+            super(message);
+            this.number = number;
+            this.reason = reason;
+        }
+
+        /** Returns the command's number. */
+        public long number() {
+            return number;
+        }
+
+        /** Returns the node's reason. */
+        public RefusalReason reason() {
+            return reason;
+        }
+    }
+
+    /** Commands got no response, so each may or may not have been executed. Call {@link Client#outcome}. */
+    public static final class OutcomeUnknown extends SeriatimException {
+        private final long first;
+        private final long last;
+
+        OutcomeUnknown(String message, long first, long last) {
+            super(message);
+            this.first = first;
+            this.last = last;
+        }
+
+        /** Returns the number of the first such command. */
+        public long first() {
+            return first;
+        }
+
+        /** Returns the number of the last. */
+        public long last() {
+            return last;
+        }
+    }
+
+    /** A {@code relaxed} node has crashed and lost acknowledged commands. */
+    public static final class LogLost extends SeriatimException {
+        private final long first;
+        private final long last;
+
+        LogLost(String message, long first, long last) {
+            super(message);
+            this.first = first;
+            this.last = last;
+        }
+
+        /** Returns the number of the first lost command. */
+        public long first() {
+            return first;
+        }
+
+        /** Returns the number of the last. */
+        public long last() {
+            return last;
+        }
+    }
+
+    /** Too many commands await a response, and the call's command was not sent. Poll before sending more. */
+    public static final class WindowFull extends SeriatimException {
+        WindowFull(String message) {
+            super(message);
+        }
+    }
+
+    /** The venue has rejected a message, so no subscriber receives it. */
+    public static final class MessageRejected extends SeriatimException {
+        private final RejectReason reason;
+
+        MessageRejected(String message, RejectReason reason) {
+            super(message);
+            this.reason = reason;
+        }
+
+        /** Returns the venue's reason. */
+        public RejectReason reason() {
+            return reason;
+        }
+    }
+
+    /** A batch of messages has stopped, for the reason that {@link #getCause} returns. */
+    public static final class PublishIncomplete extends SeriatimException {
+        private final long published;
+        private final long lastSeq;
+        private final long sent;
+        private final long rejected;
+
+        PublishIncomplete(String message, long published, long lastSeq, long sent, long rejected) {
+            super(message);
+            this.published = published;
+            this.lastSeq = lastSeq;
+            this.sent = sent;
+            this.rejected = rejected;
+        }
+
+        /** Returns how many messages, from the first, are published. */
+        public long published() {
+            return published;
+        }
+
+        /** Returns the seq of the last of those; 0 if there is none. */
+        public long lastSeq() {
+            return lastSeq;
+        }
+
+        /** Returns how many were sent. No later one is published. */
+        public long sent() {
+            return sent;
+        }
+
+        /** Returns how many were rejected. The first of them follows the published ones. */
+        public long rejected() {
+            return rejected;
+        }
+    }
+}
