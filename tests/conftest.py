@@ -5,7 +5,8 @@ reports.
 import gc
 import os
 import signal
-from collections.abc import Generator, Iterator
+from collections.abc import Callable, Generator, Iterator
+from contextlib import ExitStack
 from pathlib import Path
 from unittest.mock import patch
 
@@ -16,6 +17,7 @@ from seriatim._common.log import Log, emit_to_structlog
 from seriatim.venue.supervisor.process import SupervisedProcess
 from tests.bus.bus_help import external_driver
 from tests.fork_server import ForkServer
+from tests.java.java_client import JavaProgram, jar
 
 WHOLE_VENUE_TESTS = (
     "tests/cluster/",
@@ -120,3 +122,13 @@ def aeron_dir() -> Iterator[str]:
     """The directory of a media driver that outlives the nodes and services of a test module."""
     with external_driver() as folder:
         yield folder
+
+
+@pytest.fixture
+def java() -> Iterator[Callable[..., JavaProgram]]:
+    """A function that starts a `JavaProgram`, which is killed after the test. The client's jar is built first, so name
+    this fixture before that of a venue. Skips the test without a JDK or Maven.
+    """
+    jar()
+    with ExitStack() as stack:
+        yield lambda *arguments, **settings: stack.enter_context(JavaProgram(*arguments, **settings))

@@ -6,14 +6,17 @@ import java.lang.reflect.InvocationTargetException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import seriatim.client.Client;
 import seriatim.client.Config;
 import seriatim.client.Event;
@@ -54,7 +57,8 @@ abstract class Scenario {
     }
 
     Config config() {
-        return new Config().aeronDir(path("aeron_dir")).keyFile(path("key_file")).timeout(TIMEOUT);
+        Config config = new Config().aeronDir(path("aeron_dir")).timeout(TIMEOUT);
+        return settings.containsKey("key_file") ? config.keyFile(path("key_file")) : config;
     }
 
     Client connect() throws InterruptedException {
@@ -72,18 +76,25 @@ abstract class Scenario {
         return NewOrder.limit(clOrdId, 2, Side.Buy, 1, 100);
     }
 
-    static List<EventKind> kinds(List<Event> events) {
-        return events.stream().map(Event::kind).toList();
+    /** Returns false for the outcome of a resent command, which a slow node sends after the command's own events. */
+    static boolean isOriginal(Event event) {
+        return event.kind() != EventKind.OUTCOME;
     }
 
-    /** Polls until there are at least this many events. */
+    static List<EventKind> kinds(List<Event> events) {
+        return events.stream().filter(Scenario::isOriginal).map(Event::kind).toList();
+    }
+
+    /** Polls until there are at least this many original events. */
     static List<Event> receive(Client client, int count) throws InterruptedException {
         List<Event> events = new ArrayList<>();
         EventBuffer buffer = new EventBuffer(100);
         while (events.size() < count) {
             assert client.await(TIMEOUT) : "only " + events.size() + " events of " + count;
             for (int index = 0, size = client.poll(buffer); index < size; index++) {
-                events.add(buffer.get(index).copy());
+                if (isOriginal(buffer.get(index))) {
+                    events.add(buffer.get(index).copy());
+                }
             }
         }
         return events;
@@ -115,6 +126,25 @@ abstract class Scenario {
             throw new AssertionError("expected " + type.getSimpleName() + " with: " + text, thrown);
         }
         throw new AssertionError("expected " + type.getSimpleName() + " with: " + text);
+    }
+
+    /** Runs an action on another thread, and checks that `end` makes its wait fail. */
+    static void endWait(Consumer<Thread> end, Class<? extends Exception> type, String text, Action action)
+            throws Exception {
+        FutureTask<Boolean> task = new FutureTask<>(() -> {
+            fails(type, text, action);
+            return Thread.currentThread().isInterrupted();
+        });
+        Thread thread = new Thread(task);
+        thread.start();
+        waitFor(() -> task.isDone() || Arrays.stream(thread.getStackTrace())
+                .anyMatch(frame -> frame.getMethodName().matches("park|await.*|poll") && frame.isNativeMethod()));
+        end.accept(thread);
+        assert !get(task);
+    }
+
+    static void interrupted(String text, Action action) throws Exception {
+        endWait(Thread::interrupt, InterruptedException.class, text, action);
     }
 
     static long allocatedBytes() {

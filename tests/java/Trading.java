@@ -241,7 +241,7 @@ public final class Trading extends Scenario {
             equal(cancel.number(0), BEYOND_WINDOW); // the cancelled future has sent nothing
             for (int id = 1; id <= BEYOND_WINDOW - 2; id++) {
                 List<Event> events = get(futures.get(id - 1));
-                assert events.size() == 1 && events.get(0).clOrdId() == id && events.get(0).number() == id : events;
+                assert kinds(events).size() == 1 && events.get(0).clOrdId() == id && events.get(0).number() == id;
             }
             equal(kinds(receive(client, 1)), "[CANCELLED]");
         }
@@ -292,21 +292,9 @@ public final class Trading extends Scenario {
                 equal((isCancelled ? receive(client, 1) : future.getNow(null)).get(0).clOrdId(), id);
                 cancelled += isCancelled ? 1 : 0;
             }
-            assert cancelled > 0 && client.poll(new EventBuffer(1)) == 0;
+            client.submit(bid(1_000));
+            assert cancelled > 0 && receive(client, 1).get(0).clOrdId() == 1_000;
         }
-    }
-
-    private static void interrupted(String text, Action action) throws Exception {
-        FutureTask<Boolean> task = new FutureTask<>(() -> {
-            fails(InterruptedException.class, text, action);
-            return Thread.currentThread().isInterrupted();
-        });
-        Thread thread = new Thread(task);
-        thread.start();
-        waitFor(() -> Arrays.stream(thread.getStackTrace())
-                .anyMatch(frame -> frame.getMethodName().matches("park|await") && frame.isNativeMethod()));
-        thread.interrupt();
-        assert !get(task);
     }
 
     void aNodeThatHangsLeavesOutcomesUnknown() throws Exception {
@@ -360,7 +348,7 @@ public final class Trading extends Scenario {
             long executed = 0;
             for (CompletableFuture<List<Event>> future : futures) {
                 try {
-                    executed += get(future).size();
+                    executed += kinds(get(future)).size();
                 } catch (ExecutionException failure) {
                     assert failure.getCause() instanceof Closed : failure;
                 }

@@ -1,4 +1,4 @@
-"""Builds the Java client's jar, and runs Java programs against it.
+"""Builds the Java client's jar, and runs Java programs against it. `tests/conftest.py` has the fixture `java`.
 
 with JavaProgram(HERE / "Example.java", "an argument") as program:
     program.expect("ready")

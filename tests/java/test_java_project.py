@@ -30,6 +30,7 @@ class Snippets {
     Config config; Client client; CommandBuffer commands; EventBuffer events; NewOrder order; CancelOrder cancel;
     long id, price; Duration timeout;
     void onEvent(Event event) {}
+    void onUpdate(Update update) {}
 %s}
 """
 
@@ -74,11 +75,10 @@ def test_the_jar_holds_only_our_classes_and_one_library():
     assert [Path(name).name for name in names if name.endswith(".so")] == ["libseriatim_java.so"]
 
 
-def test_an_operator_encodes_a_command_with_the_codecs_and_no_jvm_option(tmp_path: Path):
-    jar()
-    build(*fetch_command("org.agrona:agrona:1.23.1", tmp_path))
-    agrona = Path(shutil.copy(next(tmp_path.glob("agrona*.jar")), BUILD))
-    with small_node(tmp_path / "journal") as node, JavaProgram(OPERATOR, node.aeron_dir, jars=[agrona]) as program:
+def test_an_operator_encodes_a_command_with_the_codecs_and_no_jvm_option(java, tmp_path: Path):
+    build(*fetch_command("org.agrona:agrona:1.23.1", BUILD))
+    with small_node(tmp_path / "journal") as node:
+        program = java(OPERATOR, node.aeron_dir, jars=[BUILD / "agrona-1.23.1.jar"])
         assert program.finish() == ["INSTRUMENT_DEFINED", "ACCEPTED"]
 
 

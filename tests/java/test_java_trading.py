@@ -1,6 +1,7 @@
 """The Java client trades and publishes against a real node. Trading.java has the Java half of each test."""
 
 import re
+import subprocess
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
@@ -17,8 +18,9 @@ from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import instrument, small_node, suspended
 from tests.bus.funded_market import funded_market
 from tests.bus.messages import logged
-from tests.java.java_client import BUILD_TIMEOUT_S, JavaProgram, class_path
+from tests.java.java_client import BUILD_TIMEOUT_S, JavaProgram, cargo_build, class_path
 from tests.recorder.recorder_help import WatchedRecorder
+from tests.waiting import TIMEOUT_S
 
 pytestmark = [pytest.mark.system, pytest.mark.timeout(BUILD_TIMEOUT_S)]
 SOURCE = Path(__file__).with_name("Trading.java")
@@ -126,6 +128,13 @@ def test_its_own_driver_reaches_the_node_over_tls_and_serves_python(start: Start
             assert python.publish("through Java's driver", b"") > 0
         program.send()
         assert program.finish() == []
+
+
+def test_a_rust_program_runs_the_same_driver(node: SupervisedNode):
+    """It is built beside the JNI crate, so that Aeron is compiled only once."""
+    program = cargo_build("quick", "--package=seriatim-rust", "--example=own_driver") / "examples/own_driver"
+    driver = subprocess.check_output([program, node.ingress, str(node.key_file)], text=True, timeout=TIMEOUT_S).strip()
+    assert (list(logged(node, "own driver").values()), Path(driver).exists()) == ([b"from Rust"], False)
 
 
 def test_a_killed_driver_is_known_to_be_dead_at_once_and_is_replaced(start: Start, tmp_path: Path):

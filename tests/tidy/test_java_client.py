@@ -42,7 +42,7 @@ def test_every_native_method_is_defined_with_as_many_parameters():
 def test_every_kind_of_failure_has_its_exception():
     rust = "".join(text(path) for path in written(".rs") if path.startswith("client/java/native/src/"))
     java = text("client/java/src/main/java/seriatim/client/Failures.java")
-    assert {*re.findall(r'\bnew\(\s*"(\w+)",', rust)} == {*re.findall(r'case "(\w+)"', java), "System"}
+    assert {*re.findall(r'\bnew\(\s*"([A-Z]\w+)",', rust)} == {*re.findall(r'case "(\w+)"', java), "System"}
 
 
 def test_java_fits_the_line_width():

@@ -21,8 +21,5 @@ extern "system" fn Java_seriatim_client_MediaDriver_dir(env: Env, _: This, drive
 
 #[unsafe(no_mangle)]
 extern "system" fn Java_seriatim_client_MediaDriver_stop(env: Env, _: This, driver: Address<MediaDriver>) {
-    env.guarded(|| {
-        driver.free();
-        Ok(())
-    });
+    driver.free(env);
 }

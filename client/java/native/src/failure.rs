@@ -1,7 +1,8 @@
 //! Errors on their way to `Failures.java`, which turns them into exceptions.
 
 use crate::wire::Writer;
-use seriatim_client::{Commands, Error, PublishError, PublishIncomplete};
+use seriatim_client::marketdata::ReceiverError;
+use seriatim_client::{Commands, Error, PublishError, PublishIncomplete, ReadError};
 
 /// An error, with the name of its exception and the numbers that its constructor reads.
 pub struct Failure {
@@ -21,10 +22,8 @@ impl Failure {
     }
 
     pub fn write(&self, out: &mut Writer) {
-        out.bytes(self.kind).bytes(&self.message).number(self.details.len() as u64);
-        self.details.iter().for_each(|detail| _ = out.number(*detail));
-        out.number(self.cause.is_some().into());
-        self.cause.iter().for_each(|cause| cause.write(out));
+        out.bytes(self.kind).bytes(&self.message).list(&self.details, |out, detail| _ = out.number(*detail));
+        out.optional(self.cause.as_ref(), |out, cause| cause.write(out));
     }
 }
 
@@ -66,5 +65,33 @@ impl From<PublishIncomplete> for Failure {
         let counts = [error.progress.published, error.progress.last_seq, error.progress.sent, error.progress.rejected];
         let failure = Self::new("PublishIncomplete", &error, &counts);
         Self { cause: Some(Box::new(error.cause.into())), ..failure }
+    }
+}
+
+impl From<ReadError> for Failure {
+    fn from(error: ReadError) -> Self {
+        let new = |kind, details: &[u64]| Self::new(kind, &error, details);
+        match error {
+            ReadError::Client(error) => error.into(),
+            ReadError::NoRecorder(_) => new("NoRecorder", &[]),
+            ReadError::Refused(reason, _) => new("ReadRefused", &[reason as u64]),
+            ReadError::Gone(oldest, _) => new("Gone", &[oldest]),
+            ReadError::Rewound(seq) => new("Rewound", &[seq]),
+            ReadError::Rejected(reason) => new("MessageRejected", &[reason as u64]),
+            _ => new("System", &[]),
+        }
+    }
+}
+
+impl From<ReceiverError> for Failure {
+    fn from(error: ReceiverError) -> Self {
+        let new = |kind, details: &[u64]| Self::new(kind, &error, details);
+        match error {
+            ReceiverError::InvalidArgument(_) => new("InvalidArgument", &[]),
+            ReceiverError::Disconnected(_) => new("Disconnected", &[]),
+            ReceiverError::NotCurrent(_) => new("NotCurrent", &[]),
+            ReceiverError::FeedChanged(_) => new("FeedChanged", &[]),
+            _ => new("System", &[]),
+        }
     }
 }

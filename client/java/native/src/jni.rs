@@ -59,9 +59,12 @@ impl<T: Send + Sync> Address<T> {
         unsafe { &*std::ptr::with_exposed_provenance(self.0 as usize) }
     }
 
-    pub fn free(self) {
-        // SAFETY: as in `get`, and Java frees an address once, after its last use.
-        drop(unsafe { Box::<T>::from_raw(std::ptr::with_exposed_provenance_mut(self.0 as usize)) });
+    pub fn free(self, env: Env) {
+        env.guarded(|| {
+            // SAFETY: as in `get`, and Java frees an address once, after its last use.
+            drop(unsafe { Box::<T>::from_raw(std::ptr::with_exposed_provenance_mut(self.0 as usize)) });
+            Ok(())
+        });
     }
 }
 

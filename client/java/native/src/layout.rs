@@ -2,7 +2,11 @@
 
 use crate::command::Row;
 use crate::jni::{Bytes, Env, This};
+use crate::message;
+use crate::receiver::LevelRow;
+use seriatim_client::marketdata::Update;
 use seriatim_client::messages::event_flags::EventFlags;
+use seriatim_client::messages::market_flags::MarketFlags;
 use seriatim_client::{ALL_INSTRUMENTS, Error, EventRow, ExecInst, NO_PRICE, Optional};
 use std::mem::offset_of;
 
@@ -31,6 +35,10 @@ fn constants() -> Vec<(String, i64)> {
         ("POST_ONLY", ExecInst(0).set_post_only(true).0.into()),
         ("LAST", EventFlags(0).set_last(true).0.into()),
         ("REPEATED", EventFlags(0).set_repeated(true).0.into()),
+        ("END_OF_EVENT", MarketFlags(0).set_end_of_event(true).0.into()),
+        ("AUCTION", MarketFlags(0).set_auction(true).0.into()),
+        ("RETIRED", MarketFlags(0).set_retired(true).0.into()),
+        ("MESSAGE_DATA_BYTES_MAX", message::DATA_BYTES_MAX as i64),
     ];
     let mut all = Vec::from(values.map(|(name, value)| (name.to_string(), value)));
     all.extend(layout!("event", EventRow:
@@ -43,6 +51,14 @@ fn constants() -> Vec<(String, i64)> {
         plain.orig_cl_ord_id, plain.price, plain.quantity, number, stop_price, display_quantity, minimum_quantity,
         expire_time_ns, self_trade_group, instructions, self_trade_prevention, is_extended
     ));
+    all.extend(layout!("message", message::Row:
+        seq, time_ns, reply_to, session, topic_index, topic_start, user_start, payload_start, end
+    ));
+    all.extend(layout!("update", Update:
+        number, seq, time_ns, order_id, trade_id, price, quantity, left, index, instrument, orders, kind, side, flags,
+        state
+    ));
+    all.extend(layout!("level", LevelRow: price, quantity, orders));
     all
 }
 

@@ -7,13 +7,20 @@
 // The JVM is the only caller, and the paragraph above states the contract of the addresses once.
 #![allow(clippy::missing_safety_doc)]
 
+mod call;
 mod calls;
 mod command;
 mod config;
 mod driver;
+mod exclusive;
 mod failure;
 mod jni;
+mod lanes;
 mod layout;
+mod message;
+mod reading;
+mod receiver;
 mod sending;
 mod session;
+mod subscription;
 mod wire;

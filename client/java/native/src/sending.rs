@@ -1,6 +1,6 @@
 //! The calls that send commands, as steps that never wait. `client/rust/src/blocking.rs` has their blocking forms.
 
-use crate::calls::{Call, Lane, Step};
+use crate::call::{Call, Lane, Step};
 use crate::failure::Failure;
 use crate::wire::{Reader, Writer};
 use client::error::NOT_SENT;
@@ -9,7 +9,7 @@ use client::link::Slot;
 use client::publish::{Batch, Response, TimedKey};
 use client::wait::{Goal, Wait};
 use client_io::shared::Guard;
-use seriatim_client::{Error, EventRow, Key, PublishError, PublishIncomplete};
+use seriatim_client::{Error, Event, EventKind, EventRow, Key, PublishError, PublishIncomplete};
 use std::time::Duration;
 
 /// The start of a call: its session, its timeout and the time.
@@ -52,7 +52,7 @@ impl Call for Turn {
 pub enum Wanted {
     Number,
     Events,
-    /// The seq of a published message.
+    /// The seq of a published message, and false if an earlier command may have published it.
     Seq,
 }
 
@@ -67,6 +67,12 @@ pub struct Command {
 impl Command {
     pub fn new(start: Start, body: Vec<u8>, wanted: Wanted) -> Self {
         Self { start, wait: start.wait(Goal::capacity_for(start.slot, &body)), body, wanted }
+    }
+
+    pub fn publish(start: Start, topic: &str, arguments: &mut Reader) -> Result<Self, PublishError> {
+        let (key, mut body) = (read_key(arguments)?, Vec::new());
+        client::publish::encode(topic, arguments.bytes(), key, &mut body)?;
+        Ok(Self::new(start, body, Wanted::Seq))
     }
 
     pub fn query(start: Start, link: &mut Guard, number: u64) -> Result<Self, Error> {
@@ -98,13 +104,16 @@ impl Command {
     fn take(&self, link: &mut Guard, reservation: Reservation) -> Result<Step, Failure> {
         let (mut rows, mut response) = (Writer::default(), None);
         link.take_reserved(self.start.slot, reservation, |row, _| match self.wanted {
-            Wanted::Seq => response = response.or(Response::of(row)),
+            Wanted::Seq => response = response.or(Response::of(row).zip(Some(Event(*row).kind()))),
             _ => rows.0.extend_from_slice(bytes_of(row)),
         });
         match (self.wanted, response) {
             (Wanted::Number | Wanted::Events, _) => Ok(Step::Done(rows)),
-            (_, Some(Response::Published(seq))) => Ok(done(seq)),
-            (_, Some(Response::Rejected(reason))) => Err(PublishError::Rejected(reason).into()),
+            (_, Some((Response::Published(seq), kind))) => {
+                rows.number(seq).number((kind == EventKind::Administered).into());
+                Ok(Step::Done(rows))
+            }
+            (_, Some((Response::Rejected(reason), _))) => Err(PublishError::Rejected(reason).into()),
             (_, None) => {
                 Err(Error::NoResponse("a query of its outcome has cancelled the message; publish it again".into())
                     .into())
@@ -223,7 +232,7 @@ impl Call for Messages {
 }
 
 /// Reads an optional idempotency key.
-pub fn read_key(arguments: &mut Reader) -> Result<Option<TimedKey>, Error> {
+fn read_key(arguments: &mut Reader) -> Result<Option<TimedKey>, Error> {
     if !arguments.flag() {
         return Ok(None);
     }
@@ -232,7 +241,7 @@ pub fn read_key(arguments: &mut Reader) -> Result<Option<TimedKey>, Error> {
     key.checked().map(Some)
 }
 
-pub fn bytes_of(row: &EventRow) -> &[u8] {
+fn bytes_of(row: &EventRow) -> &[u8] {
     // SAFETY: a row has only integers, and no padding.
     unsafe { std::slice::from_raw_parts(std::ptr::from_ref(row).cast(), size_of::<EventRow>()) }
 }

@@ -1,22 +1,25 @@
 //! The native methods of `Session.java` and `Event.java`.
 
-use crate::calls::{Call, Calls};
+use crate::call::Call;
+use crate::calls::Calls;
 use crate::command::{Row, read_body};
 use crate::config;
 use crate::failure::Failure;
 use crate::jni::{Address, Buffer, Bytes, Env, This};
-use crate::sending::{Command, Messages, Start, Turn, Wanted, read_key};
+use crate::reading::{self, Query, Request};
+use crate::sending::{Command, Messages, Start, Turn, Wanted};
 use crate::wire::{Reader, Writer};
 use client::config::MS_NS;
+use client::reader::tables;
 use client::wait::{Goal, Wait};
 use client_io::shared::Guard;
-use seriatim_client::{Client, EventRow, PublishError};
+use seriatim_client::{Client, EventRow};
 
 /// Interval at which a wait looks for an interrupt, unless it is parked. A park lasts at most 100 ms.
-pub const INTERRUPT_INTERVAL_NS: i64 = 10 * MS_NS;
+const INTERRUPT_INTERVAL_NS: i64 = 10 * MS_NS;
 
-struct Session {
-    client: Client,
+pub struct Session {
+    pub client: Client,
     calls: Calls,
 }
 
@@ -26,12 +29,12 @@ fn begin(start: Start, link: &mut Guard, arguments: &mut Reader) -> Result<Box<d
         "submit" => Box::new(Command::new(start, read_body(arguments)?, Wanted::Number)),
         "call" => Box::new(Command::new(start, read_body(arguments)?, Wanted::Events)),
         "outcome" => Box::new(Command::query(start, link, arguments.number())?),
-        "publish" => {
-            let (topic, key, mut body) = (arguments.text(), read_key(arguments)?, Vec::new());
-            client::publish::encode(topic, arguments.bytes(), key, &mut body).map_err(PublishError::from)?;
-            Box::new(Command::new(start, body, Wanted::Seq))
-        }
+        "publish" => Box::new(Command::publish(start, arguments.text(), arguments)?),
         "publishMany" => Box::new(Messages::new(start, link, arguments)?),
+        "request" => Box::new(Request::new(start, link, arguments)?),
+        "orders" => Box::new(Query::new(start, link, tables::orders_query, reading::orders)?),
+        "instruments" => Box::new(Query::new(start, link, tables::instruments_query, reading::instruments)?),
+        "balances" => Box::new(Query::new(start, link, tables::balances_query, reading::balances)?),
         other => unreachable!("there is no call {other}"),
     })
 }
@@ -46,10 +49,7 @@ extern "system" fn Java_seriatim_client_Session_connect(env: Env, _: This, setti
 
 #[unsafe(no_mangle)]
 extern "system" fn Java_seriatim_client_Session_free(env: Env, _: This, session: Address<Session>) {
-    env.guarded(|| {
-        session.free();
-        Ok(())
-    });
+    session.free(env);
 }
 
 #[unsafe(no_mangle)]

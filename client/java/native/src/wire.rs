@@ -10,6 +10,26 @@ impl Writer {
         self
     }
 
+    pub fn signed(&mut self, value: i64) -> &mut Self {
+        self.number(value as u64)
+    }
+
+    /// Writes a flag, and the value if there is one.
+    pub fn optional<T>(&mut self, value: Option<T>, write: impl FnOnce(&mut Self, T)) -> &mut Self {
+        self.number(value.is_some().into());
+        if let Some(value) = value {
+            write(self, value);
+        }
+        self
+    }
+
+    /// Writes a count, and that many items.
+    pub fn list<T>(&mut self, items: &[T], write: impl Fn(&mut Self, &T)) -> &mut Self {
+        self.number(items.len() as u64);
+        items.iter().for_each(|item| write(self, item));
+        self
+    }
+
     pub fn bytes(&mut self, bytes: impl AsRef<[u8]>) -> &mut Self {
         self.number(bytes.as_ref().len() as u64).0.extend_from_slice(bytes.as_ref());
         self

@@ -34,7 +34,7 @@ public final class Client implements AutoCloseable {
 
     /** Connects and logs on. */
     public static Client connect(Config config) throws InterruptedException {
-        byte[] settings = config.encode().toArray();
+        byte[] settings = config.settings.encode().toArray();
         return Threads.open(() -> new Client(settings), Client::close);
     }
 
@@ -46,7 +46,7 @@ public final class Client implements AutoCloseable {
     /** Returns the last event up to which the program has every event; see {@link Config#lastEvent}. */
     public LastEvent lastEvent() {
         Wire.Reader in = new Wire.Reader(session.lastEvent(session.address));
-        return new LastEvent(in.number(), (int) in.number());
+        return new LastEvent(in.number(), in.integer());
     }
 
     /**
@@ -158,6 +158,60 @@ public final class Client implements AutoCloseable {
     }
 
     /**
+     * Publishes a message, and returns the first reply to it. The key may be null. Repeated with the same key in the
+     * same session, it publishes nothing and returns the reply to the first request.
+     *
+     * @throws SeriatimException.NoResponse if there is no reply within the timeout, which starts at the ack
+     */
+    public Message request(String topic, byte[] payload, Key key, Duration timeout) throws InterruptedException {
+        return uninterrupted().startRequest(topic, payload, key, timeout).await();
+    }
+
+    /** Like {@link #request}, with a future. */
+    public CompletableFuture<Message> requestAsync(String topic, byte[] payload, Key key, Duration timeout) {
+        return startRequest(topic, payload, key, timeout).future();
+    }
+
+    /** Returns the session's live orders from a recorder, as of this client's last event or a later one. */
+    public SessionOrders orders() throws InterruptedException {
+        return uninterrupted().startOrders().await();
+    }
+
+    /** Like {@link #orders}, with a future. */
+    public CompletableFuture<SessionOrders> ordersAsync() {
+        return startOrders().future();
+    }
+
+    /** Returns all instruments from a recorder, each followed by those that have replaced it. */
+    public List<Listing> instruments() throws InterruptedException {
+        return uninterrupted().startInstruments().await();
+    }
+
+    /** Like {@link #instruments}, with a future. */
+    public CompletableFuture<List<Listing>> instrumentsAsync() {
+        return startInstruments().future();
+    }
+
+    /** Returns the wallets of the session's owner from a recorder, after all that the venue has acknowledged. */
+    public List<Balance> balances() throws InterruptedException {
+        return uninterrupted().startBalances().await();
+    }
+
+    /** Like {@link #balances}, with a future. */
+    public CompletableFuture<List<Balance>> balancesAsync() {
+        return startBalances().future();
+    }
+
+    /**
+     * Returns a receiver of the publishers that the members of this client's cluster advertise. It follows their
+     * changes while the client is open. The settings name no publishers; the driver is by default the client's.
+     */
+    public Receiver receiver(ReceiverConfig config) throws InterruptedException {
+        byte[] settings = config.settings.encode().toArray();
+        return Threads.open(() -> new Receiver(session.receiver(session.address, settings), this), Receiver::close);
+    }
+
+    /**
      * Waits until the node has all commands that were sent, disconnects, and completes all futures. Calls that have not
      * sent their command fail. The session and its orders remain, and {@link #poll} still returns the events that have
      * arrived. Any thread or callback may close a client, any number of times. An interrupt does not end the wait.
@@ -187,15 +241,30 @@ public final class Client implements AutoCloseable {
         return start(arguments.list(payloads, Wire.Writer::bytes), Client::number);
     }
 
+    private Call<Message> startRequest(String topic, byte[] payload, Key key, Duration timeout) {
+        Wire.Writer arguments = named("request").number(Native.nanoseconds(timeout)).text(topic);
+        return start(arguments.optional(key, Key::write).bytes(payload), reply -> Message.read(new Wire.Reader(reply)));
+    }
+
+    private Call<SessionOrders> startOrders() {
+        return start(named("orders"), table -> SessionOrders.read(new Wire.Reader(table)));
+    }
+
+    private Call<List<Listing>> startInstruments() {
+        return start(named("instruments"), table -> new Wire.Reader(table).list(Listing::read));
+    }
+
+    private Call<List<Balance>> startBalances() {
+        return start(named("balances"), table -> new Wire.Reader(table).list(Balance::read));
+    }
+
     private <T> Call<T> start(Wire.Writer arguments, Function<byte[], T> decode) {
         return calls.start(this, arguments, decode);
     }
 
     /** Returns this client, unless the thread is interrupted. A blocking call then sends nothing. */
     private Client uninterrupted() throws InterruptedException {
-        if (Thread.interrupted()) {
-            throw new InterruptedException("the thread was interrupted before the call");
-        }
+        Threads.checkInterrupt();
         return this;
     }
 

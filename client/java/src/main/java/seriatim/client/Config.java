@@ -2,25 +2,22 @@ package seriatim.client;
 
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
-import java.util.function.Consumer;
 
 /**
  * The settings of a client. It is immutable: each method returns a copy with one setting changed. The defaults open a
  * new session on a node of this machine. Connecting checks the values.
  */
 public final class Config {
-    private final Map<String, Consumer<Wire.Writer>> settings;
+    final Settings settings;
 
     /** Creates the default settings. */
     public Config() {
-        this(Map.of());
+        this(Settings.NONE);
     }
 
-    private Config(Map<String, Consumer<Wire.Writer>> settings) {
+    private Config(Settings settings) {
         this.settings = settings;
     }
 
@@ -90,30 +87,19 @@ public final class Config {
     /** Sets the last event of the session's previous client. Without it only new events arrive. */
     public Config lastEvent(LastEvent last) {
         Objects.requireNonNull(last, "lastEvent");
-        return with("last_event", out -> out.number(last.number()).number(last.epoch()));
-    }
-
-    Wire.Writer encode() {
-        return new Wire.Writer().list(settings.keySet(), (out, name) -> settings.get(name).accept(out.text(name)));
+        return new Config(settings.with("last_event", out -> out.number(last.number()).number(last.epoch())));
     }
 
     private Config text(String name, String value) {
-        Objects.requireNonNull(value, name);
-        return with(name, out -> out.text(value));
+        return new Config(settings.text(name, value));
     }
 
     private Config texts(String name, String[] values) {
         List<String> copy = List.of(values);
-        return with(name, out -> out.list(copy, Wire.Writer::text));
+        return new Config(settings.with(name, out -> out.list(copy, Wire.Writer::text)));
     }
 
     private Config number(String name, long value) {
-        return with(name, out -> out.number(value));
-    }
-
-    private Config with(String name, Consumer<Wire.Writer> value) {
-        Map<String, Consumer<Wire.Writer>> changed = new HashMap<>(settings);
-        changed.put(name, value);
-        return new Config(changed);
+        return new Config(settings.number(name, value));
     }
 }

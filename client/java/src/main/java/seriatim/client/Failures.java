@@ -1,19 +1,8 @@
 package seriatim.client;
 
 import java.util.List;
-import seriatim.client.SeriatimException.Closed;
-import seriatim.client.SeriatimException.CommandRefused;
-import seriatim.client.SeriatimException.Disconnected;
-import seriatim.client.SeriatimException.LogLost;
-import seriatim.client.SeriatimException.LogonRefused;
-import seriatim.client.SeriatimException.MessageRejected;
-import seriatim.client.SeriatimException.NoResponse;
-import seriatim.client.SeriatimException.OutcomeUnknown;
-import seriatim.client.SeriatimException.PublishIncomplete;
-import seriatim.client.SeriatimException.Restored;
-import seriatim.client.SeriatimException.SessionEnded;
-import seriatim.client.SeriatimException.TakenOver;
-import seriatim.client.SeriatimException.WindowFull;
+import seriatim.client.SeriatimException.*;
+import seriatim.messages.FollowEnd;
 import seriatim.messages.RefusalReason;
 import seriatim.messages.RejectReason;
 
@@ -41,6 +30,12 @@ final class Failures {
             case "WindowFull" -> new WindowFull(message);
             case "MessageRejected" -> new MessageRejected(message, RejectReason.get(n.get(0).shortValue()));
             case "PublishIncomplete" -> new PublishIncomplete(message, n.get(0), n.get(1), n.get(2), n.get(3));
+            case "NoRecorder" -> new NoRecorder(message);
+            case "ReadRefused" -> new ReadRefused(message, FollowEnd.get(n.get(0).shortValue()));
+            case "Gone" -> new Gone(message, n.get(0));
+            case "Rewound" -> new Rewound(message, n.get(0));
+            case "NotCurrent" -> new NotCurrent(message);
+            case "FeedChanged" -> new FeedChanged(message);
             default -> new SeriatimException(message);
         };
         if (in.flag()) {

@@ -1,5 +1,6 @@
 package seriatim.client;
 
+import seriatim.messages.FollowEnd;
 import seriatim.messages.RefusalReason;
 import seriatim.messages.RejectReason;
 
@@ -13,21 +14,21 @@ public class SeriatimException extends RuntimeException {
         super(message);
     }
 
-    /** The client was closed. The call's command, if any, was not sent. */
+    /** The client, subscription or receiver was closed. The call's command, if any, was not sent. */
     public static final class Closed extends SeriatimException {
         Closed(String message) {
             super(message);
         }
     }
 
-    /** The node or the media driver is unreachable. The call's command, if any, was not sent. */
+    /** A server or the media driver is unreachable. The call's command was not sent, unless it awaited a reply. */
     public static final class Disconnected extends SeriatimException {
         Disconnected(String message) {
             super(message);
         }
     }
 
-    /** No server has responded in time. The call's command, if any, was not sent. */
+    /** A response or a reply is late. The call's command was not sent, unless the message names its seq. */
     public static final class NoResponse extends SeriatimException {
         NoResponse(String message) {
             super(message);
@@ -199,6 +200,72 @@ public class SeriatimException extends RuntimeException {
         /** Returns how many were rejected. The first of them follows the published ones. */
         public long rejected() {
             return rejected;
+        }
+    }
+
+    /** A read needs a recorder, but none is known or responds. */
+    public static final class NoRecorder extends SeriatimException {
+        NoRecorder(String message) {
+            super(message);
+        }
+    }
+
+    /** A recorder has refused a read. */
+    public static final class ReadRefused extends SeriatimException {
+        private final FollowEnd reason;
+
+        ReadRefused(String message, FollowEnd reason) {
+            super(message);
+            this.reason = reason;
+        }
+
+        /** Returns the recorder's reason. */
+        public FollowEnd reason() {
+            return reason;
+        }
+    }
+
+    /** The position of a read was truncated. */
+    public static final class Gone extends SeriatimException {
+        private final long oldestSeq;
+
+        Gone(String message, long oldestSeq) {
+            super(message);
+            this.oldestSeq = oldestSeq;
+        }
+
+        /** Returns the seq with which the log begins; 0 if that is unknown. */
+        public long oldestSeq() {
+            return oldestSeq;
+        }
+    }
+
+    /** Messages that were read are lost, by a restore or the crash of a {@code relaxed} node. */
+    public static final class Rewound extends SeriatimException {
+        private final long seq;
+
+        Rewound(String message, long seq) {
+            super(message);
+            this.seq = seq;
+        }
+
+        /** Returns the first seq that is lost. */
+        public long seq() {
+            return seq;
+        }
+    }
+
+    /** A receiver's books have not become current in time. */
+    public static final class NotCurrent extends SeriatimException {
+        NotCurrent(String message) {
+            super(message);
+        }
+    }
+
+    /** Another feed has replaced the one that a receiver follows, as after a restore. Create a new receiver. */
+    public static final class FeedChanged extends SeriatimException {
+        FeedChanged(String message) {
+            super(message);
         }
     }
 }

@@ -35,6 +35,8 @@ final class Session {
 
     native byte[] nextResults(long address);
 
+    native long receiver(long address, byte[] settings);
+
     native void close(long address);
 
     private static native long connect(byte[] settings);

@@ -20,11 +20,16 @@ final class Threads {
         return thread;
     }
 
+    /** Fails if the thread is interrupted, so that a call does nothing even if it would not have to wait. */
+    static void checkInterrupt() throws InterruptedException {
+        if (Thread.interrupted()) {
+            throw new InterruptedException("the thread was interrupted before the call");
+        }
+    }
+
     /** Opens a resource on another thread, so that the caller can be interrupted. It is then closed once it is open. */
     static <T> T open(Supplier<T> open, Consumer<T> close) throws InterruptedException {
-        if (Thread.interrupted()) {
-            throw new InterruptedException();
-        }
+        checkInterrupt();
         CompletableFuture<T> opening = CompletableFuture.supplyAsync(open, POOL);
         try {
             return opening.get();

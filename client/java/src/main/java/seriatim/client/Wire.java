@@ -9,6 +9,7 @@ import java.util.Arrays;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
 
@@ -84,6 +85,14 @@ final class Wire {
 
         long number() {
             return buffer.getLong();
+        }
+
+        int integer() {
+            return (int) number();
+        }
+
+        <T> Optional<T> optional(Function<Reader, T> read) {
+            return flag() ? Optional.of(read.apply(this)) : Optional.empty();
         }
 
         boolean flag() {
