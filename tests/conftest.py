@@ -22,6 +22,7 @@ from tests.java.java_client import JavaProgram, jar
 WHOLE_VENUE_TESTS = (
     "tests/cluster/",
     "tests/deploy/test_image.py",
+    "tests/languages/",
     "tests/root/test_cluster_procedures.py",
     "tests/root/test_failover_tutorial.py",
     "tests/root/test_page_examples.py",

@@ -34,7 +34,7 @@ class BusSource(LogSource):
     """Records with their bus commands. Raises FollowRefused for the replies to another user's session."""
 
     def __init__(
-        self, log: EventLog, seq: int, index: int, after: LogPosition | None, subscriber: Subscriber, version: int
+        self, log: EventLog, seq: int, index: int, after: LogPosition | None, subscriber: Subscriber, *, version: int
     ) -> None:
         self._subscriber, self._selection = subscriber, subscriber.selection()
         only = self._selection if subscriber.wanted.is_selective else None

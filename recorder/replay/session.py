@@ -180,7 +180,9 @@ class ReplaySession:
             if self.subscriber is not None:
                 _check_in_journal(self._journal, after)
                 seq = seq_near(LogHistory(self._event_log), time_ns) if time_ns else seq
-                self._source = BusSource(self._event_log, seq, index, after, self.subscriber, self._schema_version)
+                self._source = BusSource(
+                    self._event_log, seq, index, after, self.subscriber, version=self._schema_version
+                )
             elif self._wants_events:
                 _check_in_journal(self._journal, after)
                 self._source = LogSource(
