@@ -13,7 +13,7 @@ use crate::writer::{Output, Writer};
 use engine::event::Event;
 use engine::rows::EventRow;
 use fix::client::SessionState;
-use recorder::attribution::{CLIENT_ID, Entry, FUNDS_EVENT, SEQS, SESSION};
+use recorder::attribution::{CLIENT_ID, Entry, FUNDS_EVENT, SEQS, append_owner};
 use recorder::encoding::{Decoder, Encoder};
 use recorder::ledger::Ledger;
 use sequencer::collections::by_session::BySession;
@@ -122,11 +122,7 @@ fn append_text(seq: u64, event: u32, text: &str, entries: &mut Vec<u8>) {
 }
 
 fn append_session(session: u32, Identity { user, session_name }: &Identity, entries: &mut Vec<u8>) {
-    let out = &mut Encoder(entries);
-    out.unsigned(SESSION);
-    out.unsigned(session);
-    out.bytes(user.as_str().as_bytes());
-    out.bytes(session_name.as_ref().map_or("", Label::as_str).as_bytes());
+    append_owner(session, user.as_str(), session_name.as_ref().map_or("", Label::as_str), entries);
 }
 
 /// Encodes the attribution of bus commands. Unlike an [`Attributor`], it needs no ledger.
@@ -151,17 +147,6 @@ impl Senders {
     pub fn drain_into(&mut self, attribution: &mut Vec<u8>) {
         self.last = 0;
         attribution.append(&mut self.entries);
-    }
-}
-
-/// Appends to `out` the entries of an attribution that name one of the sorted `sessions`.
-pub fn copy_sessions(mut bytes: &[u8], sessions: &[u32], out: &mut Vec<u8>) {
-    let input = &mut Decoder(bytes);
-    while let Some(entry) = Entry::decode(input) {
-        if matches!(entry, Entry::Session(session, ..) if sessions.binary_search(&session).is_ok()) {
-            out.extend_from_slice(&bytes[..bytes.len() - input.0.len()]);
-        }
-        bytes = input.0;
     }
 }
 

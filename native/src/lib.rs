@@ -5,7 +5,6 @@
 //! `unsafe` blocks rely.
 
 mod aeron;
-mod engine;
 mod forked;
 mod huge_pages;
 mod python;

@@ -1,6 +1,6 @@
-//! Decodes a record's attribution, for the sinks and for subscribers. See `docs/internals/event-log-format.md`.
+//! Encodes and decodes a record's attribution. See `docs/internals/event-log-format.md`.
 
-use crate::encoding::Decoder;
+use crate::encoding::{Decoder, Encoder};
 use engine::UserName;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -42,6 +42,26 @@ impl<'a> Entry<'a> {
             },
             _ => None,
         }
+    }
+}
+
+/// Appends an [`Entry::Session`].
+pub fn append_owner(session: u32, user: &str, session_name: &str, entries: &mut Vec<u8>) {
+    let out = &mut Encoder(entries);
+    out.unsigned(SESSION);
+    out.unsigned(session);
+    out.bytes(user.as_bytes());
+    out.bytes(session_name.as_bytes());
+}
+
+/// Appends to `out` the entries of an attribution that name one of the sorted `sessions`.
+pub fn copy_sessions(mut bytes: &[u8], sessions: &[u32], out: &mut Vec<u8>) {
+    let input = &mut Decoder(bytes);
+    while let Some(entry) = Entry::decode(input) {
+        if matches!(entry, Entry::Session(session, ..) if sessions.binary_search(&session).is_ok()) {
+            out.extend_from_slice(&bytes[..bytes.len() - input.0.len()]);
+        }
+        bytes = input.0;
     }
 }
 

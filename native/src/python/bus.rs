@@ -2,7 +2,6 @@
 
 use super::buffer::{Buffer, slice_bytes};
 use super::error::exception;
-use super::follower::excerpt::Excerpt;
 use engine::logic::LOGIC_VERSION;
 use engine::rows::EventRow;
 use messages::origin_codec;
@@ -10,6 +9,7 @@ use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyList, PyString, PyTuple, PyType};
 use recorder::attribution::{session_owners, user_of_label};
+use recorder::excerpt::Excerpt;
 use sequencer::client::reply::Reply;
 use sequencer::event_log::selection::Selection;
 use sequencer::event_log::session_commands::{BusCommand, bus_commands};

@@ -4,11 +4,11 @@ mod history;
 
 use super::buffer::Buffer;
 use super::call::{Exclusive, catch_panic};
-use crate::engine::instruments::LinkedRow;
 use engine::rows::EventRow;
 use pyo3::exceptions::PyRuntimeError;
 use pyo3::prelude::*;
 use recorder::checkpoint::SessionCheckpoint;
+use recorder::instrument_rows::LinkedRow;
 use sequencer::event_log::session_commands::bodies;
 use sequencer_io::clock::steady_ns;
 use std::collections::BTreeMap;

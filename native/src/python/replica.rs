@@ -4,12 +4,13 @@ use super::buffer::{Buffer, Plain, bytes_of, row_bytes, rows_of};
 use super::call::{ForkAwareMutex, detached, lock};
 use super::engine::class::{Rows, flag, level_rows};
 use super::settings::{SettingsFields, settings_fields};
-use crate::engine::instruments::RowWithMinimums;
 use crate::forked::{self, IN_PLACE_ENTRIES_MAX, Job};
 use crate::sequencer::replica::{State, apply_block, loaded_replica, new_replica};
 use engine::rows::LiveOrderRow;
 use pyo3::prelude::*;
 use pyo3::types::PyByteArray;
+use recorder::instrument_rows::RowWithMinimums;
+use recorder::owners::{Owners, owners};
 use sequencer::log::block::split;
 use sequencer::replica::Replica;
 use sequencer::replica::snapshot::ClusterId;
@@ -17,7 +18,7 @@ use sequencer::session::names::SessionName;
 use sequencer::session::tenants::ClientTag;
 use sequencer::session::users::{ALL_ROLES, OPERATOR, User, UserName};
 use sequencer_io::error::{Code, Error};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::MutexGuard;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -313,16 +314,4 @@ impl ReplicaHandle {
 pub mod replica {
     #[pymodule_export]
     use super::{ReplicaHandle, State};
-}
-
-/// The user and label of each owner of a session.
-pub type Owners = BTreeMap<UserName, (UserName, SessionName)>;
-
-pub fn owners(replica: &Replica) -> Owners {
-    let mut owners = BTreeMap::new();
-    for (_, session) in replica.sessions().iter() {
-        owners.insert(session.owner, (session.owner, [0; _]));
-        owners.extend(session.tenant.as_ref().map(|tenant| (tenant.name, (session.owner, tenant.label))));
-    }
-    owners
 }

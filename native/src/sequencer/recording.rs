@@ -2,12 +2,12 @@
 //! state hashes of recent seqs.
 
 use super::replica::apply_block;
-use crate::engine::instruments::InstrumentRow;
 use dataset::attribution::{Attributor, Senders};
 use engine::event::Event;
 use engine::logic::EVENT_NUMBERS;
 use engine::rows::EventRow;
 use recorder::frame_rows::{append_rows, eventless_command};
+use recorder::instrument_rows::InstrumentRow;
 use sequencer::collections::by_session::BySession;
 use sequencer::event_log::session_commands::{append_bus_command, append_gateway_command};
 use sequencer::log::block::split;

@@ -1,7 +1,6 @@
 //! The class `Engine`. After a panic, every call raises `EngineFault`.
 
 use super::executor::Executor;
-use crate::engine::instruments::{InstrumentRow, LinkedRow, RowWithMinimums};
 use crate::python::buffer::{Buffer, BufferMut, Plain, row_bytes};
 use crate::python::call::catch_panic;
 use engine::command::{Command, Decimal, Instrument, Side};
@@ -12,6 +11,7 @@ use pyo3::exceptions::PyOverflowError;
 use pyo3::import_exception;
 use pyo3::prelude::*;
 use pyo3::types::PyByteArray;
+use recorder::instrument_rows::{InstrumentRow, LinkedRow, RowWithMinimums};
 use std::sync::{Mutex, PoisonError};
 
 import_exception!(seriatim.engine.errors, EngineFault);

@@ -1,7 +1,6 @@
 //! The FIX gateway. Order entry and market data each have an event loop thread, and a third serves their requests.
 
 use super::request::Request;
-use crate::engine::instruments::{InstrumentRow, RowWithMinimums};
 use crate::python::buffer::Buffer;
 use crate::python::call::{catch_panic, detached, lock};
 use crate::python::callback::call_python;
@@ -26,6 +25,7 @@ use gateways_io::acceptor::{Acceptor, MARKET_DATA_IDS, ORDER_ENTRY_IDS};
 use gateways_io::tls::{Pems, ServerTls};
 use mio::Waker;
 use pyo3::prelude::*;
+use recorder::instrument_rows::{InstrumentRow, RowWithMinimums};
 use sequencer_io::error::{Code, Error};
 use sequencer_io::secret::secret;
 use std::net::TcpListener;

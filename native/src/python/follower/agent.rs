@@ -2,7 +2,6 @@
 
 use super::event_output::{EventOutput, EventRun};
 use super::market_output::MarketOutput;
-use super::records::Span;
 use crate::python::buffer::Buffer;
 use crate::python::call::{detached, lock};
 use crate::python::replica::{ReplicaHandle, closed};
@@ -10,6 +9,7 @@ use crate::sequencer::replica::apply_block;
 use journal_io::broadcast::{Received, Receiver};
 use pyo3::prelude::*;
 use pyo3::types::PyTuple;
+use recorder::span::Span;
 use sequencer::limits::BLOCK_HEADER_BYTES;
 use sequencer::log::block::{SealedBlock, split};
 use sequencer::log::frame::SequencedFrame;

@@ -1,7 +1,6 @@
 //! Snapshots and checkpoints, captured at one position while the follower continues. See [`crate::forked`].
 
 use super::agent::Agent;
-use crate::engine::instruments::RowWithMinimums;
 use crate::forked::{self, Job, Parts};
 use crate::python::buffer::slice_bytes;
 use crate::python::call::{detached, lock};
@@ -10,6 +9,7 @@ use crate::python::marketdata::MarketHandle;
 use crate::python::replica::{ReplicaHandle, closed};
 use crate::sequencer::replica::State;
 use pyo3::prelude::*;
+use recorder::instrument_rows::RowWithMinimums;
 use sequencer::replica::Replica;
 use sequencer::replica::snapshot::ClusterId;
 use std::sync::Mutex;

@@ -1,9 +1,8 @@
 //! The recorder's output: events go to the live streams, the event log's ring, the ledger and the log's next record.
 
 use super::capture::Capture;
-use super::excerpt::Recipients;
-use super::live_stream::{ExecutedRun, LiveStream};
-use super::records::{Backlog, RecordQueue, SealedRecord, Span};
+use super::live_stream::{ExecutedRun, LiveStream, Recipients};
+use super::records::{Backlog, RecordQueue, SealedRecord};
 use crate::forked::IN_PLACE_ENTRIES_MAX;
 use crate::python::buffer::slice_bytes;
 use crate::python::call::{detached, lock};
@@ -17,6 +16,7 @@ use engine::rows::EventRow;
 use journal_io::broadcast::Transmitter;
 use pyo3::prelude::*;
 use recorder::ledger::Record;
+use recorder::span::Span;
 use sequencer::replica::Replica;
 use std::mem::take;
 use std::path::PathBuf;

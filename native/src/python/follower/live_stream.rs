@@ -1,10 +1,7 @@
 //! The stream of a remote follower that has caught up. It gets each run of blocks, or its events, as soon as that is
 //! executed. Back pressure, a spent quota or a loss of access detach it, and Python continues from its position.
 
-use super::excerpt::{Excerpt, Recipients};
 use super::outbox::Outbox;
-use super::records::Span;
-use crate::engine::instruments::InstrumentRow;
 use crate::python::buffer::slice_bytes;
 use crate::python::bus::SelectionHandle;
 use crate::python::call::lock;
@@ -14,17 +11,20 @@ use engine::downgrade::downgrade_row;
 use engine::rows::EventRow;
 use messages::SBE_SCHEMA_VERSION;
 use pyo3::prelude::*;
+use recorder::excerpt::Excerpt;
+use recorder::instrument_rows::InstrumentRow;
+use recorder::pieces::{ATTRIBUTION_MARK, COMMANDS_MARK, PIECE_BYTES, Pieces};
+use recorder::span::Span;
+use sequencer::event_log::selection::Selection;
+use sequencer::event_log::session_commands::bus_commands;
 use sequencer::log::block::{SealedBlock, split};
+use sequencer::log::publish::Publish;
 use sequencer::replica::Replica;
 use sequencer::session::users::{OPERATOR, UserName};
+use std::collections::BTreeSet;
 use std::sync::Mutex;
 
-/// The most rows, attribution or commands in one message, and the largest encrypted packet.
-const PIECE_BYTES: usize = 256 << 10;
 const PIECE_ROWS: usize = PIECE_BYTES / size_of::<EventRow>();
-/// The prefixes of the messages that precede a record; see `recorder/event_log/attribution.py`.
-const ATTRIBUTION_MARK: &[u8] = b"attribut";
-const COMMANDS_MARK: &[u8] = b"commands";
 
 /// Blocks that have just been executed, and their events.
 pub struct ExecutedRun<'a> {
@@ -36,6 +36,30 @@ pub struct ExecutedRun<'a> {
     pub record: &'a [u8],
     pub attribution: &'a [u8],
     pub commands: &'a [u8],
+}
+
+/// The sessions for which a run has replies. They are found once for all streams that wait for replies.
+#[derive(Default)]
+pub struct Recipients {
+    /// Identifies the run.
+    next_seq: u64,
+    sessions: Vec<u32>,
+}
+
+impl Recipients {
+    /// Returns true if the selection has no topic, and the run no reply for it.
+    pub fn exclude(&mut self, selection: &Selection, run: &ExecutedRun) -> bool {
+        if !selection.topics.as_ref().is_some_and(BTreeSet::is_empty) {
+            return false;
+        }
+        if std::mem::replace(&mut self.next_seq, run.span.next_seq) != run.span.next_seq {
+            let messages = bus_commands(run.commands, run.rows).filter_map(|command| Publish::read(command.body));
+            self.sessions.clear();
+            self.sessions.extend(messages.map(|message| message.recipient).filter(|session| *session != 0));
+            self.sessions.sort_unstable();
+        }
+        self.sessions.binary_search(&selection.recipient).is_err()
+    }
 }
 
 /// A follower's request; `Subscription` in `recorder/replay/session.py`.
@@ -62,7 +86,7 @@ struct Stream {
     quota_bytes: usize,
     /// The number of sessions when the venue was last seen to have no users. Each new user has a new session.
     checked_sessions: u32,
-    message: Vec<u8>,
+    pieces: Pieces,
     excerpt: Excerpt,
     /// A run's rows, for a follower of an earlier schema version.
     downgraded: Vec<EventRow>,
@@ -144,26 +168,15 @@ impl Stream {
     }
 
     fn write_marked(&mut self, mark: &[u8], data: &[u8]) {
-        let mut message = std::mem::take(&mut self.message);
-        for (index, piece) in data.chunks(PIECE_BYTES).enumerate() {
-            mark.clone_into(&mut message);
-            if index == 0 {
-                message.extend_from_slice(&crc32c::crc32c(data).to_le_bytes());
-            }
-            message.extend_from_slice(piece);
-            self.write(&message);
-        }
-        self.message = message;
+        let mut pieces = std::mem::take(&mut self.pieces);
+        pieces.split_marked(mark, data, |message| self.write(message));
+        self.pieces = pieces;
     }
 
     fn write_pieces(&mut self, span: Span, rows: &[EventRow], terms: &[InstrumentRow]) {
-        let mut message = std::mem::take(&mut self.message);
-        for start in (0..rows.len().max(1)).step_by(PIECE_ROWS) {
-            let end = rows.len().min(start + PIECE_ROWS);
-            span.encode(slice_bytes(&rows[start..end]), size_of::<EventRow>(), rows.len() - end, terms, &mut message);
-            self.write(&message);
-        }
-        self.message = message;
+        let mut pieces = std::mem::take(&mut self.pieces);
+        pieces.split_record(span, slice_bytes(rows), terms, |message| self.write(message));
+        self.pieces = pieces;
     }
 
     fn write(&mut self, message: &[u8]) {
@@ -220,7 +233,7 @@ impl LiveStream {
             sent_bytes: 0,
             quota_bytes: 0,
             checked_sessions: 0,
-            message: Vec::new(),
+            pieces: Pieces::default(),
             excerpt: Excerpt::default(),
             downgraded: Vec::new(),
             skipped: None,

@@ -1,13 +1,14 @@
 //! The publisher's output: packets go to the feed's channels and the public log's next record.
 
 use super::outbox::OutboxHandle;
-use super::records::{Backlog, RecordQueue, SealedRecord, Span};
+use super::records::{Backlog, RecordQueue, SealedRecord};
 use crate::python::call::lock;
 use crate::python::marketdata::{Market, MarketHandle};
 use marketdata::lag::{HEARTBEAT_BYTES, LagReport, LagTracker};
 use marketdata::limits::LAG_MAX_NS;
 use marketdata::packet::ALIGNMENT;
 use pyo3::prelude::*;
+use recorder::span::Span;
 use sequencer_io::clock::steady_ns;
 use std::mem::take;
 use std::sync::{Mutex, MutexGuard};

@@ -6,7 +6,6 @@
 mod agent;
 mod capture;
 mod event_output;
-pub mod excerpt;
 mod live_stream;
 mod market_output;
 mod outbox;

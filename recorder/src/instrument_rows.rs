@@ -1,4 +1,4 @@
-//! An instrument's reference data as a NumPy row.
+//! An instrument's reference data as a row, which recorders send and NumPy reads.
 
 use engine::command::{Decimal, Instrument, OrderMinimums};
 use engine::{Engine, ListingStatus};
@@ -19,14 +19,14 @@ pub struct InstrumentRow {
     lot_exponent: i8,
     symbol: [u8; 16],
     /// A `TradingPhase`, or 0 where it is not reported.
-    pub(crate) phase: u8,
+    pub phase: u8,
     /// `LISTED`, `DELISTED` or `AMENDED`.
     status: u8,
 }
 
 impl InstrumentRow {
     /// The terms of an instrument, with its status in `engine`.
-    pub(crate) fn with_status(terms: &Instrument, engine: &Engine) -> Self {
+    pub fn with_status(terms: &Instrument, engine: &Engine) -> Self {
         let status = match engine.listing_status(terms.id) {
             Some(ListingStatus::Delisted) => DELISTED,
             Some(ListingStatus::Amended { .. }) => AMENDED,
@@ -35,8 +35,16 @@ impl InstrumentRow {
         Self { status, ..terms.into() }
     }
 
+    /// Returns the row as a recorder sends it.
+    pub fn to_le_bytes(&self) -> Vec<u8> {
+        let small = [self.tick_exponent as u8, self.lot_exponent as u8];
+        let (tick, lot, id) =
+            (self.tick_mantissa.to_le_bytes(), self.lot_mantissa.to_le_bytes(), self.id.to_le_bytes());
+        [&tick[..], &lot, &id, &small, &self.symbol, &[self.phase, self.status]].concat()
+    }
+
     /// The retired ids among `rows`.
-    pub(crate) fn retired(rows: &[Self]) -> impl Iterator<Item = u32> {
+    pub fn retired(rows: &[Self]) -> impl Iterator<Item = u32> {
         rows.iter().filter(|row| row.status != LISTED).map(|row| row.id)
     }
 }
@@ -45,7 +53,8 @@ impl InstrumentRow {
 #[derive(Clone, Copy)]
 #[repr(C)]
 pub struct LinkedRow {
-    pub(crate) terms: InstrumentRow,
+    /// The terms.
+    pub terms: InstrumentRow,
     /// 0 for none.
     successor: u32,
     reserved: u32,
@@ -53,7 +62,7 @@ pub struct LinkedRow {
 
 impl LinkedRow {
     /// All instruments with their phases, by ascending original id, each followed by its successors.
-    pub(crate) fn all(engine: &Engine) -> Vec<Self> {
+    pub fn all(engine: &Engine) -> Vec<Self> {
         let successor = |id| match engine.listing_status(id)? {
             ListingStatus::Amended { successor } => engine.instrument(successor),
             _ => None,
@@ -70,12 +79,12 @@ impl LinkedRow {
     }
 
     /// The id, if it was amended.
-    pub(crate) fn amended(&self) -> Option<u32> {
+    pub fn amended(&self) -> Option<u32> {
         (self.terms.status == AMENDED).then_some(self.terms.id)
     }
 
     /// The id and its successor, if the id is retired.
-    pub(crate) fn retirement(&self) -> Option<(u32, Option<u32>)> {
+    pub fn retirement(&self) -> Option<(u32, Option<u32>)> {
         (self.terms.status != LISTED).then_some((self.terms.id, Some(self.successor).filter(|id| *id != 0)))
     }
 }
@@ -91,15 +100,21 @@ pub struct RowWithMinimums {
 
 impl RowWithMinimums {
     /// All instruments, in the order of [`LinkedRow::all`].
-    pub(crate) fn all(engine: &Engine) -> Vec<Self> {
+    pub fn all(engine: &Engine) -> Vec<Self> {
         Vec::from_iter(LinkedRow::all(engine).into_iter().map(|linked| {
             let OrderMinimums { quantity, value } = engine.order_minimums(linked.terms.id);
             Self { linked, minimums: [quantity, value].map(|minimum| minimum.get().unwrap_or(0)) }
         }))
     }
 
+    /// Returns the row as a recorder sends it.
+    pub fn to_le_bytes(&self) -> Vec<u8> {
+        let (LinkedRow { terms, successor, reserved }, minimums) = (self.linked, self.minimums.map(i64::to_le_bytes));
+        [&terms.to_le_bytes()[..], &successor.to_le_bytes(), &reserved.to_le_bytes(), minimums.as_flattened()].concat()
+    }
+
     /// The minimums of those `rows` that have any, by id.
-    pub(crate) fn minimums(rows: &[Self]) -> BTreeMap<u32, OrderMinimums> {
+    pub fn minimums(rows: &[Self]) -> BTreeMap<u32, OrderMinimums> {
         BTreeMap::from_iter(rows.iter().filter(|row| row.minimums != [0; 2]).map(|row| {
             let [quantity, value] = row.minimums.map(|minimum| (minimum != 0).then_some(minimum).into());
             (row.linked.terms.id, OrderMinimums { quantity, value })

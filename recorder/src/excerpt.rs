@@ -1,16 +1,14 @@
 //! The part of a record that is sent to a remote subscriber.
 
-use super::live_stream::ExecutedRun;
-use dataset::attribution::copy_sessions;
+use crate::attribution::copy_sessions;
 use engine::rows::EventRow;
 use sequencer::event_log::selection::Selection;
 use sequencer::event_log::session_commands::bus_commands;
-use sequencer::log::publish::Publish;
-use std::collections::BTreeSet;
 
 /// Bus commands, without the commands of gateways. The buffers are reused.
 #[derive(Default)]
 pub struct Excerpt {
+    /// The commands, as the event log stores them.
     pub commands: Vec<u8>,
     /// The acks of the selected messages, or the remaining events; empty without a selection.
     pub rows: Vec<EventRow>,
@@ -59,29 +57,5 @@ impl Excerpt {
             }
         }
         self.rows.extend_from_slice(rest);
-    }
-}
-
-/// The sessions for which a run has replies. They are found once for all streams that wait for replies.
-#[derive(Default)]
-pub struct Recipients {
-    /// Identifies the run.
-    next_seq: u64,
-    sessions: Vec<u32>,
-}
-
-impl Recipients {
-    /// Returns true if the selection has no topic, and the run no reply for it.
-    pub fn exclude(&mut self, selection: &Selection, run: &ExecutedRun) -> bool {
-        if !selection.topics.as_ref().is_some_and(BTreeSet::is_empty) {
-            return false;
-        }
-        if std::mem::replace(&mut self.next_seq, run.span.next_seq) != run.span.next_seq {
-            let messages = bus_commands(run.commands, run.rows).filter_map(|command| Publish::read(command.body));
-            self.sessions.clear();
-            self.sessions.extend(messages.map(|message| message.recipient).filter(|session| *session != 0));
-            self.sessions.sort_unstable();
-        }
-        self.sessions.binary_search(&selection.recipient).is_err()
     }
 }
