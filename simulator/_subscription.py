@@ -1,74 +1,78 @@
 """`seriatim.subscribe` on a simulated venue."""
 
 from collections.abc import Sequence
+from contextlib import closing, suppress
 from functools import partial
 from typing import TYPE_CHECKING
 
-from seriatim.errors import NoAnswer
-from seriatim.recorder.event_log.position import LogPosition, at_or_after
-from seriatim.recorder.event_log.record import Events
-from seriatim.recorder.follow.arguments import check_start
+from seriatim.errors import NoAnswer, SeriatimError
+from seriatim.recorder.event_log.position import LogPosition
 from seriatim.recorder.follow.bus_request import BusRequest
 from seriatim.recorder.follow.subscription import Start, Subscription, T, checked_timeout
-from seriatim.simulator._log import SimulatedLog
+from seriatim.simulator._reads import SimulatedSource, StreamReader
 
 if TYPE_CHECKING:
     from seriatim.simulator.venue import SimulatedVenue
 
 
 class SimulatedSubscription(Subscription[T]):
-    """A wait advances virtual time. Without a timeout it raises NoAnswer like `run_until`, so that no test hangs."""
+    """A wait advances virtual time. Without a timeout it raises NoAnswer like `run_until`, so that no test hangs.
 
-    def __init__(
-        self, venue: "SimulatedVenue", topics: Sequence[str], start: Start, *, events: bool = False, recipient: int = 0
-    ) -> None:
-        self._venue = venue
-        super().__init__(SimulatedBus(venue._log), topics, start=start, events=events, recipient=recipient)
+    Whatever its timeout, a call first lets the stream catch up with the committed log, unless the recorders are away.
+    """
+
+    def __init__(self, venue: "SimulatedVenue", topics: Sequence[str], start: Start, *, events: bool = False) -> None:
+        self._venue, self._simulated_bus = venue, SimulatedBus(venue)
+        super().__init__(self._simulated_bus, topics, start=start, events=events)
+
+    def receive_many(self, timeout_s: float | None = None) -> list[T]:
+        items, seq = super().receive_many(timeout_s), self._venue.native.last_event_seq()
+        with suppress(SeriatimError):  # the next call meets it again
+            while items and self._lacks(seq) and (more := super().receive_many(0)):
+                items += more
+        return items
+
+    def _lacks(self, seq: int) -> bool:
+        return self._simulated_bus.sources[-1].next_seq <= seq
 
     def _fill(self, timeout_s: float | None) -> bool:
-        poll = partial(super()._fill, 0)
-        wait_s = self._venue._timing.wait_s if timeout_s is None else checked_timeout(timeout_s)
-        self._venue._advance(wait_s, lambda: poll() or self._is_stopped)
+        venue, poll = self._venue, partial(super()._fill, 0)
+        wait_s = venue._timing.wait_s if timeout_s is None else checked_timeout(timeout_s)
+        end_ns, seq = venue.now_ns + wait_s * 1e9, venue.native.last_event_seq()
+
+        def is_done() -> bool:
+            return poll() or self._is_stopped
+
+        if venue.native.has_recorder():
+            catch_up_s = venue._timing.recovery_ns / 1e9
+            venue._run_until(lambda: is_done() or not self._lacks(seq), faults=True, timeout_s=catch_up_s)
+        venue._advance(max(end_ns - venue.now_ns, 0) / 1e9, is_done, lambda: self._lacks(venue.native.last_event_seq()))
         if not (has_item := poll()) and timeout_s is None and not self._is_stopped:
-            raise NoAnswer(f"seed {self._venue.seed}: no message arrived within {wait_s} virtual seconds")
+            raise NoAnswer(f"seed {venue.seed}: no message arrived within {wait_s} virtual seconds")
         return has_item
 
 
 class SimulatedBus:
-    """The `Bus` of a simulated venue."""
+    """The `Bus` of one subscription."""
 
-    def __init__(self, log: SimulatedLog) -> None:
-        self._log = log
+    def __init__(self, venue: "SimulatedVenue") -> None:
+        self._venue = venue
+        self.sources: list[SimulatedSource] = []
+        """Its streams, of which the last is in use."""
+        venue._buses.append(self)
 
     def monotonic(self) -> float:
-        return self._log.host.now_ns() / 1e9
+        return self._venue.now_ns / 1e9
 
     def last_seq(self) -> int:
-        return self._log.last_seq
+        link = self._venue._reader_link
+        with closing(link.ask_for_seq()) as read:
+            while (state := read.poll()) is None:
+                read.wait(link.config.timeout_s)
+        return state[0]
 
-    def follow(self, from_seq: int, after: LogPosition | None, wanted: BusRequest) -> "SimulatedReader":  # noqa: ARG002
-        seq, index = (from_seq, 0) if after is None else check_start(1, 0, None, after, "events")[:2]
-        return SimulatedReader(self._log, seq, index)
-
-
-class SimulatedReader:
-    """A `BusReader` that returns what is committed, without waiting."""
-
-    def __init__(self, log: SimulatedLog, seq: int, index: int) -> None:
-        self._log, self._seq, self._index = log, seq, index
-        self.read_position: LogPosition | None = None
-
-    def wait(self, timeout_s: float) -> Events | None:  # noqa: ARG002
-        self._log.refresh()
-        if (start := self._log.index_after(self._seq - 1)) == len(self._log):
-            return None
-        batch, self.read_position = self._log.read(start, len(self._log))
-        batch = batch.where(at_or_after(batch.rows, self._seq, self._index))
-        self._seq, self._index = self.read_position.seq + 1, 0
-        return batch
-
-    def stop(self) -> None:
-        """Do nothing: it has no wait to end."""
-
-    def close(self) -> None:
-        """Do nothing: the venue owns the log."""
+    def follow(self, from_seq: int, after: LogPosition | None, wanted: BusRequest) -> StreamReader:
+        reader = StreamReader.start(self._venue._reader_link, from_seq, after, wanted)
+        self.sources.append(reader.source)
+        reader.source.open()
+        return reader

@@ -2,29 +2,27 @@
 
 import weakref
 from collections.abc import Callable
-from dataclasses import replace
+from contextlib import closing
+from functools import partial
 from typing import TYPE_CHECKING, Any, cast, overload
-
-import numpy as np
 
 from seriatim._core import simulator as core
 from seriatim.client._blocking import Client
 from seriatim.client._messages import Payload, SequencedMessage
 from seriatim.client._native_link import NativeLink
-from seriatim.client._session import LastEvent, SessionOrders
+from seriatim.client._publishing import acknowledge_request, acknowledged_seq, encode_message, take_reply
+from seriatim.client._session import SessionOrders
 from seriatim.config import ClientConfig, check_time
-from seriatim.engine import LIVE_ORDER, EventArray, Funds
-from seriatim.engine.funds import read_funds
-from seriatim.errors import Disconnected, LogonRefused, NoAnswer, NoRecorder
+from seriatim.engine import EventArray, Funds
+from seriatim.errors import Disconnected, LogonRefused
 from seriatim.schemas import RefusalReason
-from seriatim.sequencer.replica import read_owners
+from seriatim.simulator._reads import INGRESS, query_funds, query_orders
 
 if TYPE_CHECKING:
     from seriatim.simulator.venue import SimulatedVenue
 
 TIMEOUT_S = 12.0
 """Timeout, in virtual seconds, for any wait and for the venue to settle under fast timing."""
-RECORDER_STOPPED = "the simulated recorder is stopped; call start_recorder()"
 STEPS_PER_POLL = 20
 YIELD_NS = 200_000_000
 """Time for which a logon with `yields` is retried: long enough for a node to notice that the other client is gone."""
@@ -36,8 +34,7 @@ class SimulatedLink:
     def __init__(self, link: core.Link, timeout_s: float, reconnect_s: float) -> None:
         self.core, self.open, self.close = link, link.open, link.close
         fallback = "simulated:1" if link.has_fallback else None
-        ingress = "aeron:udp?endpoint=simulated:1"
-        self.config = ClientConfig(ingress=ingress, fallback=fallback, timeout_s=timeout_s, reconnect_s=reconnect_s)
+        self.config = ClientConfig(ingress=INGRESS, fallback=fallback, timeout_s=timeout_s, reconnect_s=reconnect_s)
 
 
 class SimulatedClient(Client):
@@ -111,48 +108,19 @@ class SimulatedClient(Client):
     ) -> SequencedMessage:
         """Like `Client.request`. It skips idle time like the venue's `advance`."""
         check_time("timeout_s", timeout_s := self._timeout(timeout_s))
-        seq = self.publish(topic, payload, key=key)
-        if not self.venue.native.has_recorder():
-            raise NoRecorder("replies come through the simulated recorder, which is stopped; call start_recorder()")
-        if (reply := self.venue._await_reply(self.session, seq, timeout_s)) is None:
-            raise NoAnswer(
-                f"no service replied to the request on {topic!r} at seq {seq} in {timeout_s} virtual seconds"
-            )
-        return reply
+        message, venue = encode_message(topic, payload), self.venue
+        with closing(self._session.expect_reply()) as reply:
+            acknowledge_request(reply, response := self.call(message, key=key))
+            is_replied = partial(venue.native.has_reply, self.session, acknowledged_seq(response))
+            venue._advance(timeout_s, lambda: reply.is_ready, is_replied)
+            return take_reply(reply, topic, timeout_s)
 
     def orders(self) -> SessionOrders:
-        """Like `Client.orders`, from the committed log."""
-        native, session, (known, _) = self.venue.native, self.session, self._session.last_known_event
-        self.venue.run_until(lambda: orders_of(native, session).last_event[0] >= known, "the orders were not available")
-        return orders_of(native, session)
+        """Like `Client.orders`."""
+        return query_orders(self, lambda: self.venue._reader_link).result()
 
     def _funds(self, *, all_owners: bool) -> Funds:
-        query = funds_query(self.venue.native, self.session, all_owners and not self._claim.tenant)
-        while (funds := query()) is None:
-            self.venue.run_until(query, "the funds were not available")
-        return funds
-
-
-def funds_query(host: core.Host, session: int, all_owners: bool) -> Callable[[], Funds | None]:
-    """Return a query that gives None until the commands acknowledged so far are committed. It raises NoRecorder."""
-    if not session:
-        raise Disconnected("this client has no session yet; call connect() first")
-    seq = host.acknowledged_seq()
-
-    def query() -> Funds | None:
-        if not host.has_recorder():
-            raise NoRecorder(RECORDER_STOPPED)
-        found = host.funds(session, all_owners, seq)
-        return found and replace(read_funds(found[0]), owners=read_owners(found[1]))
-
-    return query
-
-
-def orders_of(host: core.Host, session: int) -> SessionOrders:
-    """Return a session's live orders in the committed log. Raises NoRecorder."""
-    if (found := host.orders(session)) is None:
-        raise NoRecorder(RECORDER_STOPPED)
-    return SessionOrders(np.frombuffer(found[0], LIVE_ORDER), LastEvent(found[1]))
+        return query_funds(self, lambda: self.venue._reader_link, all_owners=all_owners).result()
 
 
 def _retry_ns(error: BaseException, reconnect_s: float) -> float:

@@ -1,5 +1,6 @@
 """A simulated venue for testing gateways and strategies. The test drives its clients and advances time."""
 
+import weakref
 from collections.abc import Callable, Coroutine, Iterable
 from functools import cached_property
 from numbers import Real
@@ -9,14 +10,14 @@ from typing import TYPE_CHECKING, Any, Self, SupportsIndex, TypeVar
 from seriatim._common.virtual import not_simulated
 from seriatim._core import simulator as core
 from seriatim._transport.session_claim import NO_TAG
-from seriatim.client._messages import SequencedMessage
 from seriatim.errors import ConfigError, NoAnswer, SeriatimError
 from seriatim.marketdata import Books
 from seriatim.recorder.follow.messages import Item
 from seriatim.recorder.follow.subscription import Start, Subscription
 from seriatim.sequencer.replica import State, read_state
 from seriatim.simulator._log import SimulatedLog
-from seriatim.simulator._subscription import SimulatedSubscription
+from seriatim.simulator._reads import ReaderLink
+from seriatim.simulator._subscription import SimulatedBus, SimulatedSubscription
 from seriatim.simulator._timeline import Timeline
 from seriatim.simulator._timing import read_timing
 from seriatim.simulator.client import STEPS_PER_POLL, SimulatedClient
@@ -116,6 +117,8 @@ class SimulatedVenue(FailoverVenue):
         self._has_ended = False
         self._clients: list[SimulatedClient] = []
         """Keeps the clients connected, so that a run does not depend on the garbage collector."""
+        self._buses: list[SimulatedBus] = []
+        """The same for the streams of subscriptions."""
 
     @property
     def seed(self) -> int:
@@ -271,7 +274,9 @@ class SimulatedVenue(FailoverVenue):
         self._raise_on_violation()
 
     def stop_recorder(self) -> None:
-        """Stop the recorders. A client that has missed events waits for a recorder, then gets `EVENTS_MISSED`."""
+        """Stop the recorders. A client that has missed events waits for a recorder, then gets `EVENTS_MISSED`. A query
+        raises NoRecorder after its timeout, and a stream waits for `reconnect_s`.
+        """
         self.native.set_recorder_absent(True)
 
     def start_recorder(self) -> None:
@@ -326,6 +331,7 @@ class SimulatedVenue(FailoverVenue):
         self._log.close()
         self._feed.close()
         self._clients.clear()
+        self._buses.clear()
 
     def _on_alarm(self) -> None:
         """Give the gateways or the services a turn. If both need one, the alarm stays due."""
@@ -339,15 +345,14 @@ class SimulatedVenue(FailoverVenue):
             raise not_simulated(f"connect to {host}:{port}", "for FIX, call venue.fix_gateway() first")
         return await self._fix.connect(loop, protocol_factory, host, port)
 
+    @cached_property
+    def _reader_link(self) -> ReaderLink:
+        """The link of the subscriptions, and of the queries of closed clients."""
+        venue, timing = weakref.proxy(self), self._timing  # the garbage collector cannot see a cycle through the link
+        return ReaderLink(self.native, lambda: venue._on_alarm(), timing.timeout_s, timing.reconnect_s)  # noqa: PLW0108
+
     def _subscribe(self, topics: tuple[str, ...], start: Start, events: bool) -> Subscription[Item]:
         return SimulatedSubscription(self, topics, start, events=events)
-
-    def _await_reply(self, session: int, seq: int, timeout_s: float) -> SequencedMessage | None:
-        end_ns = self.now_ns + timeout_s * 1e9
-        replies = SimulatedSubscription[SequencedMessage](self, (), seq, recipient=session)
-        while (reply := replies.receive(max(end_ns - self.now_ns, 0) / 1e9)) and reply.reply_to != seq:
-            pass
-        return reply
 
     def _current_leader(self) -> int | None:
         return self.native.leader()
@@ -377,12 +382,12 @@ class SimulatedVenue(FailoverVenue):
             if not self._run_until(condition, faults=False):
                 raise self._violation(f"the venue did not settle: {self.native.unsettled()}")
 
-    def _advance(self, seconds: float, is_done: Callable[[], object]) -> None:
-        """Like `advance`, but return as soon as `is_done()`."""
+    def _advance(self, seconds: float, is_done: Callable[[], object], is_reading: Callable[[], bool] = bool) -> None:
+        """Like `advance`, but return as soon as `is_done()`. The venue is not idle while the caller `is_reading()`."""
         end_ns = self.now_ns + round(min(seconds, ADVANCE_S_MAX) * 1e9)
         timing, progress, changed_ns = self._timing, None, self.now_ns
         while not is_done() and self.now_ns < end_ns:
-            is_idle = self._services.is_idle
+            is_idle = self._services.is_idle and not is_reading()
             if progress != (len(self._log), is_idle):
                 progress, changed_ns = (len(self._log), is_idle), self.now_ns
             # If the test's faults keep the venue or a service from settling, more steps would change nothing.
@@ -393,7 +398,7 @@ class SimulatedVenue(FailoverVenue):
                 self._timeline.note("the clock", f"skips {gap_ns / 1e9:.3f} s")
                 self.native.skip(gap_ns)
                 changed_ns = self.now_ns
-            self._poll(self.now_ns + POLL_NS if may_skip else end_ns, faults=not may_skip)
+            self._poll(self.now_ns + POLL_NS if may_skip or is_reading() else end_ns, faults=not may_skip)
 
     def _poll(self, until_ns: int, *, faults: bool) -> None:
         """Run a few steps. Under production timing, run until this time, a new block or a turn of the services."""

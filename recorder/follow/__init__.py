@@ -101,7 +101,7 @@ def follow(
     check_connection({"response_channel": response_channel, "aeron_dir": aeron_dir, "user": user, **timeouts})
     source: FollowedSource
     if VIRTUAL.venue is not None:
-        source = VIRTUAL.venue.source(content, *position[:2])
+        source = VIRTUAL.venue.reads.source(content, position, timeout_s, reconnect_s)
     elif channel is not None:
         settings = {"aeron_dir": aeron_dir, "egress": response_channel, "tls_ca": tls_ca, "user": user, "key": key}
         recorders = RecorderList.of_channels(check_channels(channel), reconnect_s, **settings)

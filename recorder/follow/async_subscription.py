@@ -121,5 +121,5 @@ def subscribe_async(
     """
     bus = VenueBus(journal, log, config)
     if VIRTUAL.venue is not None:
-        bus = VIRTUAL.venue.bus
+        bus = VIRTUAL.venue.reads.bus(config)
     return AsyncSubscription(lambda: Subscription[Item](bus, topics, start=start, events=events), start)

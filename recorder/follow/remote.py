@@ -47,10 +47,13 @@ class RemoteSource:
         """The position after the last batch that was returned."""
         self._has_returned = False
         self._open()
+        self._await_opening()
+
+    def _await_opening(self) -> None:
         try:
             while self._read.poll() is not True:
                 self.wait(SETTINGS_CHECK_S)
-                recorders.follow_settings()
+                self._recorders.follow_settings()
         except BaseException:
             self.close()
             raise
@@ -70,19 +73,21 @@ class RemoteSource:
         before it skips one of its recorders.
         """
         return cls(
-            recorders, lambda link, at: core.Read.follow(link, content, at, timeout_s, unhurried), start, shared=shared
+            recorders, lambda link, at: link.READ.follow(link, content, at, timeout_s, unhurried), start, shared=shared
         )
 
     @classmethod
-    def subscribing(cls, config: ClientConfig, start: Start, wanted: BusRequest) -> Self:
-        """Stream events with their messages from the recorders of a client."""
+    def subscribing(
+        cls, config: ClientConfig, start: Start, wanted: BusRequest, shared: RecorderList | None = None
+    ) -> Self:
+        """Stream events with their messages from the `shared` recorders, or else from those of a client."""
 
         def open_stream(link: core.Link, position: Position) -> "core.Read[StreamOutput]":
             from_time_ns = wanted.from_time_ns if position[1] == start[0] else 0
             selection, with_events = wanted.selection(), not wanted.is_selective
-            return core.Read.subscribe(link, selection, with_events, from_time_ns, position, config.timeout_s)
+            return link.READ.subscribe(link, selection, with_events, from_time_ns, position, config.timeout_s)
 
-        return cls(RecorderList.of_client(config), open_stream, start)
+        return cls(shared or RecorderList.of_client(config), open_stream, start, shared=shared is not None)
 
     def _open(self) -> None:
         self._link = self._recorders.link

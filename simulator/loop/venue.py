@@ -1,36 +1,23 @@
 """Serves the clients, receivers and followers that a program creates in virtual time."""
 
-import asyncio
 import weakref
-from collections.abc import Callable, Collection
+from collections.abc import Collection
 from functools import cached_property
 from random import Random
-from typing import TypeVar
-
-import numpy as np
 
 from seriatim._core import simulator as core
-from seriatim.client._messages import SequencedMessage
-from seriatim.client._session import BaseClient, SessionOrders
+from seriatim.client._session import BaseClient
 from seriatim.config import ClientConfig, check_settings
-from seriatim.engine import Funds
-from seriatim.errors import Disconnected, NoRecorder
 from seriatim.marketdata import Books
-from seriatim.recorder.follow.subscription import Subscription
-from seriatim.simulator._log import SimulatedLog
-from seriatim.simulator._subscription import SimulatedBus
-from seriatim.simulator.client import RECORDER_STOPPED, funds_query, orders_of
 from seriatim.simulator.feed._line import SimulatedFeed
 from seriatim.simulator.loop.feed import AwaitedLine
-from seriatim.simulator.loop.following import HostSource, InlineWorker
+from seriatim.simulator.loop.log_reads import LogReads
 from seriatim.simulator.loop.market import Line, Publisher
+from seriatim.simulator.loop.recorder_reads import RecorderReads
 from seriatim.simulator.loop.scheduler import Scheduler
 
-T = TypeVar("T")
 Feed = tuple[SimulatedFeed, Collection[str]]
 """A venue's feed, and the names of the faults that a program's receivers meet."""
-QUERY_S = 0.001
-"""The round trip of a query to a recorder."""
 
 
 class VirtualLink:
@@ -53,8 +40,12 @@ class VirtualVenue:
     def __init__(self, scheduler: Scheduler, random: Random, feed: Feed | None) -> None:
         self._feed = feed
         self._scheduler, self._host, self.random = scheduler, scheduler.host, random
-        self._log = SimulatedLog(scheduler.host)
-        self.bus = SimulatedBus(self._log)
+        self.is_backtest = not isinstance(self._host, core.Venue)
+        self.reads = (
+            RecorderReads(scheduler, self._host)
+            if isinstance(self._host, core.Venue)
+            else LogReads(scheduler, lambda: self._publisher)
+        )
         self._clients: list[BaseClient] = []
         """Keeps the clients connected, so that a run does not depend on the garbage collector."""
 
@@ -79,61 +70,6 @@ class VirtualVenue:
         feed, fault_names = self._feed
         return AwaitedLine(self._scheduler, feed, books, fault_names, asks=asks, gap_max=gap_max)
 
-    def source(self, content: str, seq: int, index: int) -> HostSource:
-        """Return the source of a new follower."""
-        return HostSource(self._scheduler, self._log, content, seq, index)
-
-    def worker(self, step: Callable[[], T], close: Callable[[], None]) -> InlineWorker[T]:
-        """Return the substitute of a `Worker`."""
-        return InlineWorker(self._scheduler, step, close)
-
-    def instruments(self) -> np.ndarray:
-        """Like `query_instruments`."""
-        if not self._host.has_recorder():
-            raise NoRecorder(RECORDER_STOPPED)
-        self._publisher.refresh()
-        return self._publisher.replica.listings_with_minimums()
-
-    async def orders(self, session: int, known_event: int) -> SessionOrders:
-        """Like `live_orders`."""
-        while True:
-            await asyncio.sleep(QUERY_S)
-            if (found := orders_of(self._host, session)).last_event.number >= known_event:
-                return found
-
-    def blocking_orders(self, session: int, known_event: int) -> SessionOrders:
-        """Like `orders`, but no other task runs meanwhile."""
-        while True:
-            self._scheduler.block(QUERY_S)
-            if (found := orders_of(self._host, session)).last_event.number >= known_event:
-                return found
-
-    async def funds(self, session: int, all_owners: bool) -> Funds:
-        """Like `query_funds`."""
-        query = funds_query(self._host, session, all_owners)
-        while True:
-            await asyncio.sleep(QUERY_S)
-            if (found := query()) is not None:
-                return found
-
-    def blocking_funds(self, session: int, all_owners: bool) -> Funds:
-        """Like `funds`, but no other task runs meanwhile."""
-        query = funds_query(self._host, session, all_owners)
-        while True:
-            self._scheduler.block(QUERY_S)
-            if (found := query()) is not None:
-                return found
-
-    async def reply(self, client: BaseClient, seq: int) -> SequencedMessage:
-        """Wait for the first reply to a client's request."""
-        replies = Subscription[SequencedMessage](self.bus, (), start=seq, recipient=client.session)
-        while not client._session.is_closed:
-            for reply in replies.receive_many(0) if self._host.has_recorder() else ():
-                if reply.reply_to == seq:
-                    return reply
-            await self._scheduler.log_grown(self._host.block_count())
-        raise Disconnected("the client was closed before the reply arrived")
-
     def close_clients(self) -> None:
         """Close the open clients, as the exit of a process does."""
         while self._clients:
@@ -141,5 +77,5 @@ class VirtualVenue:
 
     def close(self) -> None:
         """Free the replicas."""
-        self._log.close()
+        self.reads.close()
         vars(self).pop("_publisher", None)

@@ -11,6 +11,7 @@ pub mod member_list;
 pub mod node;
 pub mod origins; // makes clients act like gateways
 pub mod outbound;
+pub mod reading;
 pub mod recorder;
 pub mod session_log;
 pub mod treasury;

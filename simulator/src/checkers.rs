@@ -4,6 +4,7 @@
 pub mod application;
 pub mod cancel_on_disconnect;
 pub mod checker;
+pub mod committed_log;
 pub mod consensus;
 pub mod delivery;
 pub mod durability;
@@ -15,6 +16,7 @@ pub mod issued_ids;
 pub mod log_time;
 pub mod membership;
 pub mod node;
+pub mod reads;
 pub mod refusals;
 pub mod responses;
 pub mod snapshots;

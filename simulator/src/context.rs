@@ -1,5 +1,6 @@
 //! The parts of the world that all actors share.
 
+use crate::actors::recorder::state::Recorders;
 use crate::actors::treasury::Treasury;
 use crate::checkers::checker::Checker;
 use crate::environment::network::Network;
@@ -28,6 +29,8 @@ pub struct Context {
     pub network: Network,
     /// The checker of the committed log, which also records violations.
     pub checker: Checker,
+    /// The recorders.
+    pub recorders: Recorders,
     /// `None` unless the run is funded.
     pub treasury: Option<Treasury>,
     /// Statistics of the run.

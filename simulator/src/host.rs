@@ -3,9 +3,7 @@
 use crate::environment::transport::SimulatedLink;
 use client::config::Claim;
 use client::link::Slot;
-use engine::LiveOrder;
 use sequencer::client::missed::LastEvent;
-use sequencer::replica::Replica;
 use std::any::Any;
 use std::collections::BTreeMap;
 
@@ -15,16 +13,6 @@ pub const LOG: i64 = 1 << 32;
 pub const FIRST_CLIENT: i64 = 2 << 32;
 /// The first descriptor of [`Host::take_ready`].
 pub const FIRST_STREAM: i64 = 3 << 32;
-
-/// A session's live orders.
-pub struct SessionOrders {
-    /// The oldest first.
-    pub orders: Vec<LiveOrder>,
-    /// The value of each order's fills in ticks times lots, by order id.
-    pub traded_values: BTreeMap<u64, i128>,
-    /// The last event that the orders reflect.
-    pub last_event: u64,
-}
 
 /// The clock, the clients and the log of a venue in virtual time.
 pub trait Host: Any {
@@ -73,17 +61,6 @@ pub trait Host: Any {
 
     /// Returns one of those blocks, counted from 0.
     fn block(&mut self, index: usize) -> &[u8];
-
-    /// Returns the seq that a recorder must reach to have every command that was acknowledged; 0 if it never lags.
-    fn acknowledged_seq(&self) -> u64 {
-        0
-    }
-
-    /// Returns the state from which a recorder responds to queries, or `None` while none runs.
-    fn recorded(&mut self) -> Option<&Replica>;
-
-    /// Returns a session's live orders, or `None` while no recorder runs.
-    fn orders(&self, session: u32) -> Option<SessionOrders>;
 }
 
 /// Tells an event loop which of a host's descriptors are ready, as `epoll` does.

@@ -255,10 +255,28 @@ pub enum Count {
     EventsMissed,
     /// Applications that restarted from their last event.
     ClientRestarts,
+    /// Batches that streams delivered.
+    BatchesRead,
+    /// Messages that subscribers with a selection received.
+    MessagesRead,
+    /// Streams that lost their recorder.
+    StreamsInterrupted,
+    /// Streams that were started after a command which a crash lost, and reported that.
+    RewindsFound,
+    /// Queries to a recorder or a node that got their responses.
+    ResponsesRead,
+    /// Such queries that timed out.
+    ReadsTimedOut,
+    /// Requests that were repeated under their keys.
+    RequestsRepeated,
+    /// Requests that got their replies.
+    RepliesRead,
+    /// Replies that a recorder found.
+    RepliesLookedUp,
 }
 
 /// Names, in the order of [`Count`].
-pub const COUNT_NAMES: [&str; 125] = [
+pub const COUNT_NAMES: [&str; 134] = [
     "commands",
     "executed",
     "fills",
@@ -384,9 +402,18 @@ pub const COUNT_NAMES: [&str; 125] = [
     "recorder_outages",
     "events_missed",
     "client_restarts",
+    "batches_read",
+    "messages_read",
+    "streams_interrupted",
+    "rewinds_found",
+    "responses_read",
+    "reads_timed_out",
+    "requests_repeated",
+    "replies_read",
+    "replies_looked_up",
 ];
 
-const _: () = assert!(Count::ClientRestarts as usize + 1 == COUNT_NAMES.len());
+const _: () = assert!(Count::RepliesLookedUp as usize + 1 == COUNT_NAMES.len());
 
 /// Returns the indexes of the counters that a world reports.
 pub fn reported_counts(nodes: usize, real_clients: bool) -> impl Iterator<Item = usize> {

@@ -7,6 +7,7 @@ pub mod single;
 use self::cluster::Cluster;
 use self::single::SingleHost;
 use crate::actors::outbound::Outbound;
+use crate::actors::recorder::state::Journal;
 use crate::context::Context;
 use crate::faults::Fault;
 use sequencer::node::Node;
@@ -89,6 +90,24 @@ impl Servers {
             Self::Single(_) if self.settled_node().is_none() => "the node is not done".into(),
             Self::Single(_) => "the node is done".into(),
             Self::Cluster(cluster) => cluster.describe(),
+        }
+    }
+
+    /// Brings the recorders' views of the journals up to date.
+    pub fn show_journals(&self, context: &mut Context) {
+        let (now_ns, committed) = (context.now_ns, context.checker.committed_log().block_count());
+        for (index, journal) in context.recorders.journals.iter_mut().enumerate() {
+            let (blocks, is_down, is_paused, is_stale) = match self {
+                Self::Single(host) => (committed, host.node().is_none(), false, false),
+                Self::Cluster(cluster) => (
+                    cluster.journal_blocks(index, now_ns).max(journal.blocks).min(committed),
+                    cluster.member(index).is_none(),
+                    cluster.is_paused(index, now_ns),
+                    !cluster.reaches_leader(index, now_ns),
+                ),
+            };
+            let (stops, is_silent) = (journal.stops + u32::from(is_down && !journal.is_down), is_down || is_paused);
+            *journal = Journal { blocks, executed: blocks, is_stale, is_silent, stops, is_down };
         }
     }
 

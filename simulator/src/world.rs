@@ -4,6 +4,8 @@
 use crate::actors::client::SimulatedClient;
 use crate::actors::link_client::LinkClient;
 use crate::actors::member_list::MemberList;
+use crate::actors::reading::ReadingClient;
+use crate::actors::recorder::state::Recorders;
 use crate::actors::users::{treasurer, user};
 use crate::actors::workload::{AdminRole, Workload};
 use crate::checkers::checker::Checker;
@@ -40,6 +42,10 @@ const FAULTS_KEPT_ONE_IN: [u64; 3] = [1, 4, 32];
 
 /// One seed in this many is funded. The number is coprime to those that choose the durability and the rate of faults.
 const FUNDED_EVERY: u64 = 5;
+/// With production clients, this many seeds of each period also have readers, which double the cost of a run. The
+/// period is coprime to the others.
+const READING_SEEDS: u64 = 3;
+const READING_PERIOD: u64 = 7;
 
 /// [`WorldConfig::session_expiry_ns`] of complete runs. Most reconnects take less time, so abandoned sessions expire
 /// but live sessions rarely do.
@@ -134,6 +140,15 @@ fn new_clients(
     (clients, links)
 }
 
+/// Creates the programs that read beside production clients: two with a session, and one without.
+fn new_readers(config: &WorldConfig, random: &mut Random) -> Vec<ReadingClient> {
+    let has_readers = config.real_clients && config.clients > 0 && config.seed % READING_PERIOD < READING_SEEDS;
+    let has_sessions = [true, true, false].into_iter().filter(|_| has_readers);
+    has_sessions
+        .map(|has_session| ReadingClient::new(Random::new(random.next_u64()), config.nodes, has_session))
+        .collect()
+}
+
 /// The servers, their clients, the network and the clock.
 pub struct World {
     config: WorldConfig,
@@ -141,6 +156,8 @@ pub struct World {
     servers: Servers,
     clients: Vec<SimulatedClient>,
     links: Vec<LinkClient>,
+    /// They share the steps of `links`, so that they do not slow the nodes.
+    readers: Vec<ReadingClient>,
     takeover_clients: Vec<TakeoverClient>,
     /// Divides the time of each step, so that clients added later do not slow the members' duty cycles.
     step_divisor: i64,
@@ -166,8 +183,11 @@ impl World {
         let (clients, links) = new_clients(&config, &servers, &mut random);
         let (network, checker, report) = (Network::default(), Checker::new(config.durability), RunReport::default());
         let (timing, treasury) = (config.timing, config.is_funded.then(Default::default));
-        let context = Context { now_ns: START_NS, skipped_ns: 0, timing, random, network, checker, treasury, report };
-        Self { config, context, servers, clients, links, takeover_clients: Vec::new(), step_divisor: 1 }
+        let (readers, recorders) =
+            (new_readers(&config, &mut random), Recorders::new(config.nodes, config.real_clients));
+        let context =
+            Context { now_ns: START_NS, skipped_ns: 0, timing, random, network, checker, recorders, treasury, report };
+        Self { config, context, servers, clients, links, readers, takeover_clients: Vec::new(), step_divisor: 1 }
     }
 
     /// Returns virtual time, in nanoseconds since the Unix epoch.
@@ -219,6 +239,23 @@ impl World {
         !self.config.real_clients || self.context.random.one_in(FAULTS_KEPT_ONE_IN[(self.config.seed % 3) as usize])
     }
 
+    fn step_link(&mut self, index: usize, is_active: bool, skips_commands: bool) {
+        let context = &mut self.context;
+        self.servers.show_journals(context);
+        let has_faults = is_active && self.config.real_clients && self.config.faults.has(Fault::Cut);
+        if has_faults {
+            self.links[index].disturb(context);
+        }
+        self.links[index].step(context, is_active && !skips_commands);
+        if !self.readers.is_empty() {
+            let index = context.random.below(self.readers.len() as u64) as usize;
+            if has_faults {
+                self.readers[index].client.disturb(context);
+            }
+            self.readers[index].step(context, is_active);
+        }
+    }
+
     fn step_actor(&mut self, is_active: bool) {
         let (context, servers_weight) = (&mut self.context, NODE_WEIGHT * self.config.nodes as u64);
         context.report.steps += 1;
@@ -232,12 +269,7 @@ impl World {
             };
             match (index as usize).checked_sub(self.clients.len()) {
                 None => self.clients[index as usize].step(context, is_active && !skips_commands),
-                Some(index) => {
-                    if is_active && self.config.real_clients && self.config.faults.has(Fault::Cut) {
-                        self.links[index].disturb(context);
-                    }
-                    self.links[index].step(context, is_active && !skips_commands);
-                }
+                Some(index) => self.step_link(index, is_active, skips_commands),
             }
         } else if let Some(aimed) = self.servers.step((actor / NODE_WEIGHT) as usize, context)
             && is_active

@@ -17,7 +17,8 @@ from typing import Any
 
 import pytest
 
-from seriatim import AsyncClient, Client, backtest, open_journal
+from seriatim import AsyncClient, Client, backtest, follow_async, open_journal, subscribe_async
+from seriatim._core.bus import encode
 from seriatim.dataset.journal import Journal
 from seriatim.engine import (
     AmendInstrument,
@@ -227,6 +228,27 @@ def test_each_latency_is_exact(tmp_path: Path, order_s: float, feed_s: float):
     result = backtest(journal, lift_the_offer, order_latency_s=order_s, market_data_latency_s=feed_s)
     assert seen == pytest.approx([2 * order_s, 5 + feed_s, 5 + feed_s + 2 * order_s, 20 + order_s], abs=1e-10)
     assert trades(result.journal)[0][0] == pytest.approx(5 + feed_s + order_s, abs=1e-10)
+
+
+def test_tasks_exchange_requests_and_follow_the_log(tmp_path: Path):
+    seen = []
+
+    async def serve() -> None:
+        async with AsyncClient() as client, subscribe_async("echo") as requests:
+            async for request in requests:
+                await client.call(encode("echo", request.payload, request.seq, request.session))
+
+    async def program() -> None:
+        server = asyncio.create_task(serve())
+        async with AsyncClient() as client, follow_async(1) as follower:
+            seen.extend([(await client.request("echo", b"hi", key="once")).payload for _ in range(2)])
+            seen.append((await anext(follower.objects())).seq)
+            with pytest.raises(NoAnswer, match="has no reply after 1 s"):
+                await client.request("nobody", b"", timeout_s=1)
+        server.cancel()
+
+    backtest(record(tmp_path, []), program)
+    assert seen == [b"hi", b"hi", 1]
 
 
 def test_clients_are_served_in_the_order_in_which_they_sent(tmp_path: Path):

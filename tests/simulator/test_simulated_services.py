@@ -152,7 +152,7 @@ def test_a_standby_takes_over(calm, fault):
     for text in (f"the test  {fault}s Tally", "Tally 1   is active", "Tally 2   is active", "client 1  sends"):
         assert text in timeline
     getattr(tally, fault)()
-    with pytest.raises(NoAnswer, match="no service replied"):
+    with pytest.raises(NoAnswer, match="has no reply after"):
         client.request("add", b"1")
     with pytest.raises(ConfigError, match="all copies"):
         tally.kill()

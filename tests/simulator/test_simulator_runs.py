@@ -21,6 +21,7 @@ FLOORS = {
 """The minimum of each coverage counter, summed over `SEEDS` runs."""
 SEEDS = 120
 SINGLE_NODE_ONLY = {"clocks_back", "orders_lost", "events_taken_back", "streams_outlived"}
+READS = "batches_read", "messages_read", "responses_read", "requests_repeated", "replies_read", "replies_looked_up"
 RARE_IN_A_CLUSTER = {"ended_waiting", "closed", "mass_cancels_in_pieces"}
 
 
@@ -30,6 +31,7 @@ def test_the_first_seeds_violate_no_invariant(options: str):
     report = json.loads(result.stdout)
     assert (result.exit_code, report["failed"]) == (0, [])
     assert all(report["exercised"][name] for name in ("executed", "crashes", "cuts", "funds_audits"))
+    assert "--real-clients" not in options or all(report["exercised"][name] for name in READS)
 
 
 @pytest.mark.system
@@ -78,7 +80,9 @@ def test_the_production_client_delivers_every_event_across_changes_of_path_and_l
     report = json.loads(result.stdout)
     assert (result.exit_code, report["failed"]) == (0, [])
     names = (*changes, "logons_moved", "events_caught_up", "events_missed", "recorder_outages", "client_restarts")
+    names += (*READS, "streams_interrupted", "reads_timed_out")
     assert [name for name in names if report["exercised"][name] < 10] == []
+    assert report["exercised"]["rewinds_found"] or "--nodes" in options
 
 
 def test_the_printed_command_repeats_the_run_of_a_cluster():

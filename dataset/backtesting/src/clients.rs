@@ -4,7 +4,7 @@ use crate::network::DelayLine;
 use client::config::Config;
 use client::link::Link;
 use client::transport::{Endpoint, Status};
-use simulator::actors::recorder::Replay;
+use simulator::actors::recorder::replay::Replay;
 use simulator::environment::network::ChannelId;
 use simulator::environment::random::Random;
 use simulator::environment::transport::{SimulatedLink, SimulatedTransport, Socket};

@@ -9,11 +9,11 @@ use client::config::{Claim, SECOND_NS};
 use client::link::Slot;
 use dataset::import::log_builder::LogBuilder;
 use dataset::play::Step;
+use engine::rows::LiveOrderRow;
 use sequencer::client::missed::LastEvent;
 use sequencer::replica::Replica;
 use simulator::environment::transport::SimulatedLink;
-use simulator::host::{Host, SessionOrders};
-use std::cell::RefCell;
+use simulator::host::Host;
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
 
@@ -41,7 +41,7 @@ pub struct BacktestHost {
     node: InstantNode,
     clients: Clients,
     traders: RecordedTraders,
-    recorder: RefCell<LazyRecorder>,
+    recorder: LazyRecorder,
     /// The recording's next steps, with their times.
     pub steps: VecDeque<(i64, Step)>,
     /// True once `steps` reaches to the end of the recording.
@@ -114,6 +114,18 @@ impl BacktestHost {
     /// Returns the number of recorded commands that had no effect, by reject reason; `None` for a lost session.
     pub fn rejects(&self) -> &BTreeMap<Option<u8>, u64> {
         &self.traders.rejects
+    }
+
+    /// Returns the state from which a recorder would respond to queries.
+    pub fn recorded(&mut self) -> &Replica {
+        let delivered_ns = self.delivered_ns();
+        self.recorder.replica(self.node.log.get_mut(), delivered_ns)
+    }
+
+    /// Returns a session's live orders in that state, and its last event.
+    pub fn orders(&mut self, session: u32) -> (Vec<LiveOrderRow>, u64) {
+        let delivered_ns = self.delivered_ns();
+        self.recorder.orders(self.node.log.get_mut(), delivered_ns, session)
     }
 
     fn play_through(&mut self, time_ns: i64) {
@@ -194,8 +206,11 @@ impl Host for BacktestHost {
             self.clients.respond(channel, message, now_ns);
         }
         let (clock_ns, delivered_ns) = (self.client_clock_ns(), self.delivered_ns());
-        let (log, recorder) = (self.node.log.get_mut(), self.recorder.get_mut());
-        self.clients.run(now_ns, clock_ns, |replay, socket| replay.serve(socket, recorder.events(log, delivered_ns)));
+        let (log, recorder) = (self.node.log.get_mut(), &mut self.recorder);
+        self.clients.run(now_ns, clock_ns, |replay, socket| {
+            let other = replay.serve(socket, recorder.events(log, delivered_ns));
+            assert!(other.is_none(), "a backtest reads the log directly, except for missed events");
+        });
         self.violation.clone_from(&recorder.violation);
         while log.unpublished.front().is_some_and(|it| it + self.settings.market_data_latency_ns <= now_ns) {
             log.unpublished.pop_front();
@@ -222,14 +237,5 @@ impl Host for BacktestHost {
 
     fn block(&mut self, index: usize) -> &[u8] {
         self.node.log.get_mut().block(index)
-    }
-
-    fn recorded(&mut self) -> Option<&Replica> {
-        let delivered_ns = self.delivered_ns();
-        Some(self.recorder.get_mut().replica(self.node.log.get_mut(), delivered_ns))
-    }
-
-    fn orders(&self, session: u32) -> Option<SessionOrders> {
-        Some(self.recorder.borrow_mut().orders(&mut self.node.log.borrow_mut(), self.delivered_ns(), session))
     }
 }

@@ -3,12 +3,13 @@
 use crate::log::Log;
 use crate::node::is_program_session;
 use engine::event::Event;
+use engine::rows::LiveOrderRow;
 use sequencer::log::block::SealedBlock;
 use sequencer::replica::Replica;
 use sequencer::replica::recipients::for_each_recipient;
+use simulator::actors::recorder::query::order_row;
 use simulator::actors::session_log::SessionLog;
 use simulator::checkers::funds::FundsChecker;
-use simulator::host::SessionOrders;
 use std::collections::BTreeMap;
 
 #[derive(Default)]
@@ -24,15 +25,11 @@ pub struct LazyRecorder {
 }
 
 impl LazyRecorder {
-    /// Returns a session's orders at `time_ns`, which must not decrease between calls.
-    pub fn orders(&mut self, log: &mut Log, time_ns: i64, session: u32) -> SessionOrders {
-        if session != 0 {
-            self.follow(log, time_ns);
-        }
-        let orders = Vec::from_iter(self.replica.engine().live_orders_of(session));
-        let values = orders.iter().filter_map(|it| Some((it.order_id, *self.traded_values.get(&it.order_id)?)));
-        let last_event = self.replica.sessions().get(session).map_or(0, |session| session.event_count);
-        SessionOrders { traded_values: values.collect(), orders, last_event }
+    /// Returns a session's orders and its last event at `time_ns`, which must not decrease between calls.
+    pub fn orders(&mut self, log: &mut Log, time_ns: i64, session: u32) -> (Vec<LiveOrderRow>, u64) {
+        self.follow(log, time_ns);
+        let rows = self.replica.engine().live_orders_of(session).map(|order| order_row(order, &self.traded_values));
+        (rows.collect(), self.replica.sessions().get(session).map_or(0, |session| session.event_count))
     }
 
     /// Returns the state at `time_ns`.

@@ -128,7 +128,7 @@ impl LinkClient {
     /// Returns true while the link makes its first connection, or a session its first logon.
     pub fn awaits_first_logon(&self) -> bool {
         let mut sessions = self.link.slots().map(|slot| self.link.session(slot));
-        self.link.is_open() && self.link.endpoint().is_none()
+        self.link.is_open() && self.link.endpoint().is_none() && !self.link.config().connects_on_demand
             || sessions.any(|session| session.is_logging_on() && session.next_number().is_err())
     }
 

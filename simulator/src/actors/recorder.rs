@@ -1,18 +1,30 @@
-//! A simulated recorder: it serves a client's request for missed events from the checker's session log.
+//! The simulated recorders. Each reads the journal of one machine, and serves the real protocol from it: missed events,
+//! streams and queries. The production encoders write the records; the decisions follow `recorder/replay/`.
+
+pub mod query;
+pub mod replay;
+pub mod state;
+mod stream;
 
 use crate::actors::controls::body;
-use crate::actors::session_log::{MissedEventsResult, SessionLog};
+use crate::context::Context;
 use crate::environment::transport::Socket;
-use client::transport::Status;
+use client::config::{MS_NS, SECOND_NS};
 use engine::message;
-use engine::rows::EventRow;
 use messages::follow_end::FollowEnd;
-use messages::{ReadBuf, connect_codec, events_request_codec};
-use sequencer::client::missed::Missed;
-use sequencer::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader};
+use messages::follow_request_codec;
+use query::Query;
+use replay::Replay;
+use sequencer::log::frame::MessageHeader;
+use state::{JOURNAL_ID, Journal};
+use std::collections::VecDeque;
+use stream::Stream;
 
-/// Small, so that faults strike in the middle of a response.
-const ROWS_PER_STEP: u64 = 16;
+/// The intervals of the heartbeats to a subscriber, and to any other reader.
+const SUBSCRIBER_HEARTBEAT_NS: i64 = 150 * MS_NS;
+const HEARTBEAT_NS: i64 = SECOND_NS;
+/// The unread messages at which a connection has back pressure.
+const WINDOW_MESSAGES: usize = 8;
 
 /// A fault of a recorder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -21,95 +33,103 @@ pub enum Outage {
     Absent,
     /// Its connections stay open, but it reads and sends nothing.
     Stalled,
-    /// The recorder responds, but does not get the log's newest blocks.
-    Lagging,
+    /// The recorder responds, but has executed only this many of its journal's blocks.
+    Lagging(usize),
 }
 
-/// The recorder's side of one connection.
-#[derive(Default)]
-pub struct Replay {
-    /// That of the first `Connect`. Like a real recorder, it ignores later ones.
-    correlation_id: u64,
-    /// The session, and the events that remain to be sent.
-    request: Option<(u32, Missed)>,
+enum Job {
+    Stream(Box<Stream>),
+    Query(Query),
 }
 
-impl Replay {
-    /// Reads the client's requests, and sends the next messages. A lagging recorder has no `log`.
-    pub fn serve(&mut self, socket: &mut Socket, log: Option<&SessionLog>) {
-        while let Some(request) = socket.outbound.pop_front() {
-            self.on_request(&request, socket);
-        }
-        let Some((session, missed)) = self.request else { return };
-        let response = match log.map_or(MissedEventsResult::Pending, |log| log.read(session, missed)) {
-            MissedEventsResult::Pending => position(),
-            MissedEventsResult::Lost(first) => self.end(FollowEnd::Rewound, first),
-            MissedEventsResult::Events(rows) if rows.is_empty() => self.end(FollowEnd::Complete, 0),
-            MissedEventsResult::Events(rows) => {
-                let count = ROWS_PER_STEP.min(rows.len() as u64);
-                self.request = Some((session, Missed { first: missed.first + count, epoch: 0, ..missed }));
-                events(session, missed.first, &rows[..count as usize])
-            }
-        };
-        socket.inbound.push_back(response);
+/// A recorder's side of one connection.
+pub struct RecorderConnection {
+    replay: Replay,
+    job: Option<Job>,
+    unsent: VecDeque<Vec<u8>>,
+    /// The time of the next heartbeat, on the clients' clock.
+    heartbeat_ns: i64,
+    /// The journal as of the last call of `serve`.
+    pub journal: Journal,
+    /// The length of the client's queue after that call, and true if the call has added to a stream or a response.
+    unread: usize,
+    has_sent: bool,
+}
+
+impl RecorderConnection {
+    /// Accepts a connection.
+    pub fn new(journal: Journal) -> Self {
+        let (replay, job, unsent, heartbeat_ns, unread, has_sent) = Default::default();
+        Self { replay, job, unsent, heartbeat_ns, journal, unread, has_sent }
     }
 
-    fn on_request(&mut self, request: &[u8], socket: &mut Socket) {
-        let buffer = ReadBuf::new(request);
-        match MessageHeader::read(request).map(|header| header.template) {
-            Some(connect_codec::SBE_TEMPLATE_ID) if self.correlation_id != 0 => {}
-            Some(connect_codec::SBE_TEMPLATE_ID) => {
-                let fields = connect_codec::ConnectDecoder::default().wrap(buffer, MESSAGE_HEADER_BYTES, 0, 0);
-                *self = Self { correlation_id: fields.correlation_id(), request: None };
-                socket.status = Status::Connected;
-                socket.inbound.push_back(body(|bytes| {
-                    message!(challenge_codec::ChallengeEncoder, bytes, |it| it.correlation_id(self.correlation_id))
-                }));
-            }
-            Some(events_request_codec::SBE_TEMPLATE_ID) => {
-                let fields = events_request_codec::EventsRequestDecoder::default();
-                let fields = fields.wrap(buffer, MESSAGE_HEADER_BYTES, 0, 0);
-                let missed = Missed { first: fields.from_event(), last: fields.to_event(), epoch: fields.epoch() };
-                self.request = Some((fields.session(), missed));
-            }
-            other => unreachable!("a client sent template {other:?} to a recorder"),
+    /// Returns the virtual time at which a stream or a query needs a step. The link's timers cover the handshake and
+    /// missed events.
+    pub fn due_ns(&self, socket: &Socket, journal: Journal, context: &Context) -> i64 {
+        let is_busy = self.job.is_some() || !self.unsent.is_empty();
+        let has_news = is_busy && (journal != self.journal || socket.inbound.len() != self.unread);
+        match &self.job {
+            _ if has_news || self.has_sent || !socket.outbound.is_empty() => context.now_ns,
+            Some(_) => context.now_ns + self.heartbeat_ns - context.client_clock_ns(),
+            None => i64::MAX,
         }
     }
 
-    fn end(&mut self, reason: FollowEnd, event: u64) -> Vec<u8> {
-        self.request = None;
-        body(|bytes| {
-            message!(follow_ended_codec::FollowEndedEncoder, bytes, |end| {
-                end.correlation_id(self.correlation_id).seq(event).reason(reason)
-            })
+    /// Reads the client's requests, and sends the next messages.
+    pub fn serve(&mut self, socket: &mut Socket, journal: Journal, context: &mut Context) {
+        let is_current = journal.executed == journal.blocks && !journal.is_stale;
+        if let Some(request) = self.replay.serve(socket, is_current.then(|| context.checker.session_log())) {
+            self.heartbeat_ns = 0;
+            self.job = Some(match MessageHeader::read(&request).map(|header| header.template) {
+                Some(follow_request_codec::SBE_TEMPLATE_ID) => Job::Stream(Box::new(Stream::new(&request))),
+                _ => Job::Query(Query::new(request)),
+            });
+        }
+        self.journal = journal;
+        let has_space = self.unsent.is_empty() && socket.inbound.len() < WINDOW_MESSAGES;
+        if let Err((reason, seq)) = self.advance(has_space, context) {
+            self.job = None;
+            self.unsent.push_back(self.replay.end(reason, seq));
+        }
+        let count = self.unsent.len().min(WINDOW_MESSAGES.saturating_sub(socket.inbound.len()));
+        socket.inbound.extend(self.unsent.drain(..count));
+        (self.unread, self.has_sent) = (socket.inbound.len(), count > 0);
+    }
+
+    /// Queues the job's next messages, if the connection `has_space`. Fails with the end of the response.
+    fn advance(&mut self, has_space: bool, context: &mut Context) -> Result<(), (FollowEnd, u64)> {
+        let Self { job: Some(job), unsent, journal, heartbeat_ns, .. } = self else { return Ok(()) };
+        let now_ns = context.client_clock_ns();
+        let (log, mut interval_ns, mut next_seq) = (context.checker.committed_log(), HEARTBEAT_NS, None);
+        let end_seq = log.end_of(journal.blocks);
+        if let Job::Stream(stream) = job {
+            stream.verify(*journal, log)?;
+            next_seq = Some(stream.next_seq);
+            interval_ns = if stream.is_subscriber { SUBSCRIBER_HEARTBEAT_NS } else { HEARTBEAT_NS };
+        }
+        if now_ns >= *heartbeat_ns {
+            *heartbeat_ns = now_ns + interval_ns;
+            // A stale recorder sends nothing to a reader that waits, so that it fails over.
+            if has_space && (!journal.is_stale || next_seq.is_some_and(|seq| seq <= end_seq)) {
+                if let Job::Stream(stream) = job {
+                    stream.send_skipped(unsent);
+                }
+                unsent.push_back(heartbeat(next_seq.unwrap_or(0), end_seq));
+            }
+        }
+        match job {
+            Job::Stream(stream) if has_space => stream.send(*journal, WINDOW_MESSAGES, unsent, context),
+            Job::Query(query) if has_space => return query.respond(*journal, unsent, context),
+            _ => {}
+        }
+        Ok(())
+    }
+}
+
+fn heartbeat(next_seq: u64, end_seq: u64) -> Vec<u8> {
+    body(|bytes| {
+        message!(follow_position_codec::FollowPositionEncoder, bytes, |position| {
+            position.next_seq(next_seq).end_seq(end_seq).cluster(&JOURNAL_ID)
         })
-    }
-}
-
-/// Returns a heartbeat that shows no progress.
-fn position() -> Vec<u8> {
-    body(|bytes| message!(follow_position_codec::FollowPositionEncoder, bytes, |it| it.next_seq(0).end_seq(0)))
-}
-
-fn events(session: u32, first_event: u64, rows: &[EventRow]) -> Vec<u8> {
-    let payload: Vec<_> = rows.iter().flat_map(row_bytes).collect();
-    let header = body(|bytes| {
-        message!(session_events_codec::SessionEventsEncoder, bytes, |header| {
-            header.first_event(first_event).session(session).rows(rows.len() as u32);
-            header.row_bytes(size_of::<EventRow>() as u32).crc(crc32c::crc32c(&payload)).command_bytes(0)
-        })
-    });
-    [header, payload].concat()
-}
-
-/// The inverse of [`EventRow::from_le_bytes`].
-fn row_bytes(row: &EventRow) -> Vec<u8> {
-    macro_rules! write {
-        ($($field:ident)+) => { [$(&row.$field.to_le_bytes()[..],)+ &row.reserved].concat() };
-    }
-    write! {
-        seq time_ns number order_id cl_ord_id orig_cl_ord_id price quantity leaves contra_order_id contra_cl_ord_id
-        contra_leaves contra_session session index instrument account template kind side ord_type time_in_force reason
-        liquidity priority_kept flags outcome
-    }
+    })
 }

@@ -91,10 +91,14 @@ impl SessionLog {
         )
     }
 
-    /// Returns the traded value of each order of a session, in ticks × lots.
-    pub fn traded_values(&self, session: u32) -> BTreeMap<u64, i128> {
+    /// Returns the traded value of each order of a session as of a seq, in ticks × lots.
+    pub fn traded_values(&self, session: u32, seq: u64) -> BTreeMap<u64, i128> {
         let mut values = BTreeMap::new();
-        for row in self.events(session).filter(|row| u16::from(row.kind) == filled_codec::SBE_TEMPLATE_ID) {
+        for row in self
+            .events(session)
+            .take_while(|row| row.seq <= seq)
+            .filter(|row| u16::from(row.kind) == filled_codec::SBE_TEMPLATE_ID)
+        {
             *values.entry(row.order_id).or_default() += i128::from(row.price) * i128::from(row.quantity);
         }
         values

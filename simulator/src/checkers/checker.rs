@@ -3,6 +3,7 @@
 
 use crate::actors::session_log::SessionLog;
 use crate::checkers::cancel_on_disconnect::CancelOnDisconnectChecker;
+use crate::checkers::committed_log::CommittedLog;
 use crate::checkers::delivery::{open_session_name, open_session_user};
 use crate::checkers::funds::{FundsChecker, TRANSFER_TEMPLATES};
 use crate::checkers::idempotency::IdempotencyChecker;
@@ -54,6 +55,7 @@ pub struct Checker {
     /// Seq of each command that was a duplicate under an idempotency key.
     repeats: BTreeMap<CommandId, u64>,
     session_log: SessionLog,
+    committed_log: CommittedLog,
     /// Number of events that each command caused for its own session.
     own_events: BTreeMap<CommandId, u32>,
     /// The state hash and the number of events of each committed frame; the first has seq 1.
@@ -86,6 +88,7 @@ impl Checker {
             issued_ids: IssuedIds::default(),
             repeats: BTreeMap::new(),
             session_log: SessionLog::default(),
+            committed_log: CommittedLog::default(),
             own_events: BTreeMap::new(),
             results: Vec::new(),
             live_hashes: BTreeMap::new(),
@@ -148,7 +151,12 @@ impl Checker {
         self.executed
     }
 
-    /// Returns the simulated recorder.
+    /// Returns the committed blocks and messages.
+    pub fn committed_log(&self) -> &CommittedLog {
+        &self.committed_log
+    }
+
+    /// Returns the committed events of each session.
     pub fn session_log(&self) -> &SessionLog {
         &self.session_log
     }
@@ -262,6 +270,7 @@ impl Checker {
                 }
             }
         }
+        self.committed_log.add_block(bytes);
         report.add(Count::FundsAudits, std::mem::take(&mut self.funds.audits));
         report.add(Count::Deficits, std::mem::take(&mut self.funds.deficits));
         report.mix_into_trace(self.follower.state_hash());
@@ -302,6 +311,7 @@ impl Checker {
             self.report_violation(|| description);
         }
         self.session_log.record(frame, &self.follower);
+        self.committed_log.add_frame(frame, self.follower.events());
         self.check_roles(frame);
         let hash = self.follower.state_hash();
         self.results.push((hash, self.follower.events().len()));

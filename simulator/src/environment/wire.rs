@@ -1,6 +1,7 @@
 //! Connects one client's sockets to the nodes and recorders, and injects faults into those paths.
 
-use crate::actors::recorder::{Outage, Replay};
+use crate::actors::recorder::state::Journal;
+use crate::actors::recorder::{Outage, RecorderConnection};
 use crate::context::Context;
 use crate::environment::network::ChannelId;
 use crate::environment::random::Random;
@@ -26,7 +27,7 @@ const RETRANSMISSION_NS: i64 = 400_000;
 enum Remote {
     Unconnected,
     Node(ChannelId),
-    Recorder(Replay),
+    Recorder(Box<RecorderConnection>),
     Gone,
 }
 
@@ -85,7 +86,7 @@ impl Wire {
             1 => return self.lossy_until_ns = end_ns,
             2 => Outage::Absent,
             3 => Outage::Stalled,
-            _ => Outage::Lagging,
+            _ => Outage::Lagging(context.checker.committed_log().block_count()),
         };
         let index = self.random.below(self.recorders.len().max(1) as u64) as usize;
         if let Some(recorder) = self.recorders.get_mut(index) {
@@ -124,7 +125,7 @@ impl Wire {
         if let Remote::Node(id) = remote { Some(*id) } else { None }
     }
 
-    /// Returns the time at which a connection to a node needs [`Wire::carry`]. The link's timers cover the others.
+    /// Returns the time at which a connection needs [`Wire::carry`].
     pub fn due_ns(&self, context: &Context) -> i64 {
         let due_ns = |(shared, remote): &(Rc<RefCell<Socket>>, Remote)| {
             let socket = shared.borrow();
@@ -133,6 +134,10 @@ impl Wire {
                 _ if self.is_blocked(socket.endpoint, context.now_ns) => i64::MAX,
                 Remote::Node(_) if !socket.outbound.is_empty() || !socket.inbound.is_empty() => context.now_ns,
                 Remote::Node(id) => context.network.client_due_ns(*id, self.stalled_until_ns),
+                Remote::Recorder(connection) => match self.recorder(recorder_index(socket.endpoint), context) {
+                    Ok(journal) => connection.due_ns(&socket, journal, context),
+                    Err(_) => i64::MAX,
+                },
                 _ => i64::MAX,
             }
         };
@@ -169,8 +174,9 @@ impl Wire {
                 match socket.endpoint {
                     Endpoint::Member(node) => self.carry_to_node(node, socket, remote, context),
                     Endpoint::FallbackNode => self.carry_to_node(0, socket, remote, context),
-                    Endpoint::Recorder(index) => self.carry_to_recorder(index, socket, remote, context),
-                    Endpoint::FallbackRecorder => self.carry_to_recorder(0, socket, remote, context),
+                    Endpoint::Recorder(_) | Endpoint::FallbackRecorder => {
+                        self.carry_to_recorder(socket, remote, context)
+                    }
                 }
             }
             if !is_open {
@@ -218,20 +224,38 @@ impl Wire {
         }
     }
 
-    fn carry_to_recorder(&mut self, index: usize, socket: &mut Socket, remote: &mut Remote, context: &mut Context) {
-        let (outage, end_ns) = self.recorders[index];
-        match (Some(outage).filter(|_| context.now_ns < end_ns), &mut *remote) {
-            (Some(Outage::Absent), Remote::Unconnected) => {}
-            (Some(Outage::Absent), _) | (_, Remote::Gone | Remote::Node(_)) => disconnect(socket, remote, context),
-            (_, Remote::Unconnected) => {
-                (socket.status, *remote) = (Status::Sending, Remote::Recorder(Replay::default()))
-            }
-            (Some(Outage::Stalled), _) => {}
-            (outage, Remote::Recorder(replay)) => {
-                replay.serve(socket, outage.is_none().then(|| context.checker.session_log()))
-            }
+    /// Returns the journal of a recorder that responds, or else its outage.
+    fn recorder(&self, index: usize, context: &Context) -> Result<Journal, Outage> {
+        let (journal, (outage, end_ns)) = (context.recorders.journals[index], self.recorders[index]);
+        match Some(outage).filter(|_| context.now_ns < end_ns) {
+            Some(outage @ (Outage::Absent | Outage::Stalled)) => Err(outage),
+            _ if journal.is_silent => Err(Outage::Stalled),
+            Some(Outage::Lagging(blocks)) => Ok(Journal { executed: blocks.min(journal.blocks), ..journal }),
+            None => Ok(journal),
         }
     }
+
+    fn carry_to_recorder(&mut self, socket: &mut Socket, remote: &mut Remote, context: &mut Context) {
+        let index = recorder_index(socket.endpoint);
+        let journal = context.recorders.journals[index];
+        match (self.recorder(index, context), &mut *remote) {
+            (recorder, Remote::Unconnected) if recorder == Err(Outage::Absent) || journal.is_silent => {}
+            (Err(Outage::Absent), _) | (_, Remote::Gone | Remote::Node(_)) => disconnect(socket, remote, context),
+            (_, Remote::Unconnected) => {
+                (socket.status, *remote) = (Status::Sending, Remote::Recorder(RecorderConnection::new(journal).into()))
+            }
+            (Err(_), _) => {}
+            (_, Remote::Recorder(connection)) if connection.journal.stops != journal.stops => {
+                disconnect(socket, remote, context)
+            }
+            (Ok(journal), Remote::Recorder(connection)) => connection.serve(socket, journal, context),
+        }
+    }
+}
+
+/// The fallback leads to the first recorder.
+fn recorder_index(endpoint: Endpoint) -> usize {
+    if let Endpoint::Recorder(index) = endpoint { index } else { 0 }
 }
 
 fn disconnect(socket: &mut Socket, remote: &mut Remote, context: &mut Context) {

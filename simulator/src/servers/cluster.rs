@@ -197,6 +197,11 @@ impl Cluster {
         self.checker.time.skewed(index, skew_ns);
     }
 
+    /// Returns true while a member is suspended.
+    pub fn is_paused(&self, index: usize, now_ns: i64) -> bool {
+        now_ns < self.hosts[index].paused_until_ns
+    }
+
     /// Returns true if a member has stopped permanently.
     pub fn has_failed(&self, index: usize) -> bool {
         matches!(self.hosts[index].condition, Condition::Failed)

@@ -11,13 +11,12 @@ use super::scheduler::{Actor, Scheduler};
 use super::{TICK_INTERVAL_NS, World, WorldConfig};
 use crate::actors::link_client::LinkClient;
 use crate::actors::recorder::Outage;
-use crate::actors::session_log::SessionLog;
 use crate::context::{Context, NODE_WEIGHT, STEP_NS};
 use crate::environment::random::Random;
 use crate::environment::transport::SimulatedLink;
 use crate::faults::Fault;
 use crate::guest::Guest;
-use crate::host::{Host, SessionOrders};
+use crate::host::Host;
 use crate::servers::Servers;
 use crate::servers::cluster::hold::HeldFault;
 use crate::servers::profile::Profile;
@@ -30,7 +29,6 @@ use production::Production;
 use publishers::PublisherView;
 use sequencer::client::missed::LastEvent;
 use sequencer::limits::TIME_JUMP_NS_MAX;
-use sequencer::replica::Replica;
 use std::collections::BTreeSet;
 
 /// A node's default: sessions are kept for seven days.
@@ -208,6 +206,7 @@ impl ControlledWorld {
             }
         }
         self.renew_held();
+        self.world.servers.show_journals(&mut self.world.context);
         self.world.step_actor(has_faults);
         self.guest.iter_mut().for_each(|guest| guest.step(&mut self.world.context));
         self.observe_leader();
@@ -357,9 +356,29 @@ impl ControlledWorld {
         }
     }
 
-    /// Returns the recorder's events, or `None` while the recorder is stopped.
-    pub fn recorder(&self) -> Option<&SessionLog> {
-        (self.recorder_absent_until_ns == 0).then(|| self.world.context.checker.session_log())
+    /// Returns false while the caller has stopped the recorders.
+    pub fn has_recorder(&self) -> bool {
+        self.recorder_absent_until_ns == 0
+    }
+
+    /// Like [`Host::add_client`], for a link that only reads.
+    pub fn add_reader(&mut self, timeout_ns: i64, reconnect_ns: i64) -> usize {
+        let config = self.link_config(false, timeout_ns, reconnect_ns);
+        self.add_link(Config { is_shared: true, connects_on_demand: true, ..config })
+    }
+
+    fn add_link(&mut self, config: Config) -> usize {
+        let WorldConfig { nodes, clients, .. } = self.world.config;
+        let mut client = LinkClient::new(Random::new(self.random()), config);
+        client.wire.detects_corruption = true;
+        self.world.links.push(client);
+        self.observed.push((0, 0, None));
+        self.apply_outages();
+        if nodes > 1 {
+            let others = NODE_WEIGHT as usize * nodes + clients;
+            self.world.step_divisor = (others + self.clients()).div_ceil(others + PLANNED_CLIENTS) as i64;
+        }
+        self.observed.len() - 1
     }
 
     /// Returns the committed blocks; the first has index 1.
@@ -382,18 +401,7 @@ impl Host for ControlledWorld {
     }
 
     fn add_client(&mut self, has_fallback: bool, timeout_ns: i64, reconnect_ns: i64) -> usize {
-        let WorldConfig { nodes, clients, .. } = self.world.config;
-        let config = self.link_config(has_fallback, timeout_ns, reconnect_ns);
-        let mut client = LinkClient::new(Random::new(self.random()), config);
-        client.wire.detects_corruption = true;
-        self.world.links.push(client);
-        self.observed.push((0, 0, None));
-        self.apply_outages();
-        if nodes > 1 {
-            let others = NODE_WEIGHT as usize * nodes + clients;
-            self.world.step_divisor = (others + self.clients()).div_ceil(others + PLANNED_CLIENTS) as i64;
-        }
-        self.observed.len() - 1
+        self.add_link(self.link_config(has_fallback, timeout_ns, reconnect_ns))
     }
 
     fn clients(&self) -> usize {
@@ -458,22 +466,5 @@ impl Host for ControlledWorld {
 
     fn block(&mut self, index: usize) -> &[u8] {
         &self.blocks()[index]
-    }
-
-    fn acknowledged_seq(&self) -> u64 {
-        self.world.context.checker.executed_seq()
-    }
-
-    fn recorded(&mut self) -> Option<&Replica> {
-        self.recorder().and(Some(self.world.committed()))
-    }
-
-    fn orders(&self, session: u32) -> Option<SessionOrders> {
-        let replica = self.world.committed();
-        Some(SessionOrders {
-            traded_values: self.recorder()?.traded_values(session),
-            orders: replica.engine().live_orders_of(session).collect(),
-            last_event: replica.sessions().get(session).map_or(0, |session| session.event_count),
-        })
     }
 }

@@ -12,7 +12,7 @@ impl World {
         self.servers.clear_faults();
         self.context.network.unreachable_until_ns.clear();
         self.clients.iter_mut().for_each(|client| client.stalled_until_ns = 0);
-        for client in &mut self.links {
+        for client in self.links.iter_mut().chain(self.readers.iter_mut().map(|reader| &mut reader.client)) {
             client.stall(0);
             client.wire.clear_faults();
         }
@@ -32,7 +32,8 @@ impl World {
 
     fn unsettled_links(&self) -> impl Iterator<Item = String> {
         let epoch = self.servers.node().map_or(0, |node| node.sequencer.epoch());
-        self.links.iter().filter_map(move |client| client.unsettled(&self.context.checker, epoch))
+        let readers = self.readers.iter().filter_map(|reader| reader.unsettled(&self.context.checker));
+        self.links.iter().filter_map(move |client| client.unsettled(&self.context.checker, epoch)).chain(readers)
     }
 
     /// Describes the actors that have not settled.
@@ -78,6 +79,7 @@ impl World {
             Err(violation) => checker.report_violation(|| format!("{name}: {violation}")),
         }
         self.links.iter().for_each(|client| client.check_end(&mut self.context.checker));
+        self.readers.iter().for_each(|reader| reader.check_end(&mut self.context.checker));
         for client in &self.clients {
             if let Some(Err(description)) =
                 client.event_stream().map(|event_stream| event_stream.check(self.context.checker.session_log()))

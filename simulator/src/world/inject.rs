@@ -1,7 +1,8 @@
 //! Injects the faults of clients and their connections, and passes the others to the servers.
 
-use super::{FAULT_DURATION_NS, World, new_clients};
+use super::{FAULT_DURATION_NS, World, new_clients, new_readers};
 use crate::actors::logon::{Handshake, connect, frames, log_on};
+use crate::actors::recorder::state::Recorders;
 use crate::actors::users::{find_user, intruder};
 use crate::environment::network::{ChannelId, Network};
 use crate::faults::Fault;
@@ -95,6 +96,8 @@ impl World {
         context.network = Network::default();
         cluster.continue_from(&blocks, context);
         (self.clients, self.links) = new_clients(&self.config, &self.servers, &mut context.random);
+        self.readers = new_readers(&self.config, &mut context.random);
+        context.recorders = Recorders::new(self.config.nodes, self.config.real_clients);
         self.takeover_clients.clear();
     }
 

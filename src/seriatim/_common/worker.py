@@ -75,7 +75,7 @@ class Worker(Generic[T]):
 
 def create_worker(what: str, step: Callable[[], T], close: Callable[[], None]) -> Worker[T]:
     """Return a `Worker`, or in virtual time its substitute."""
-    return Worker(what, step, close) if VIRTUAL.venue is None else VIRTUAL.venue.worker(step, close)
+    return Worker(what, step, close) if VIRTUAL.venue is None else VIRTUAL.venue.reads.worker(step, close)
 
 
 async def _wait_done(job: Future[Any]) -> None:

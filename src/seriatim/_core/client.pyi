@@ -1,5 +1,5 @@
 from collections.abc import Sequence
-from typing import Any, Generic, Literal, Self, TypedDict, TypeVar, final, type_check_only
+from typing import Any, Final, Generic, Literal, Self, TypedDict, TypeVar, final, type_check_only
 
 from numpy.typing import NDArray
 
@@ -177,6 +177,9 @@ class Session:
 @final
 class Link:
     """A connection and its sessions. Any thread may use it."""
+
+    READ: Final[type[Read[Any]]]
+    """The class of its reads. A simulated link has another."""
 
     def __new__(cls, settings: tuple[Any, ...]) -> Self: ...
     waits: bool

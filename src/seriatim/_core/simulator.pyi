@@ -1,10 +1,10 @@
 from collections.abc import Callable, Sequence
-from typing import Final, Self, TypeAlias, final
+from typing import Any, Final, Self, TypeAlias, final
 
 import numpy as np
 from typing_extensions import Buffer, disjoint_base
 
-from seriatim._core.client import Request, Session
+from seriatim._core.client import Read, Request, Session
 from seriatim._core.fix import Request as FixRequest
 from seriatim._core.importing import Player
 from seriatim._core.marketdata import Books, _Take
@@ -58,15 +58,6 @@ class Host:
     def block_count(self) -> int: ...
     def blocks(self, skipped: int, count_max: int | None = None) -> list[bytes]:
         """The committed blocks after the first `skipped`."""
-    def has_recorder(self) -> bool: ...
-    def acknowledged_seq(self) -> int:
-        """The seq that a recorder must reach to have every command that was acknowledged."""
-
-    def funds(self, session: int, all_owners: bool, seq: int) -> tuple[bytes, dict[bytes, tuple[bytes, bytes]]] | None:
-        """The funds that a session may see, and their owners. None until a recorder has reached `seq`."""
-
-    def orders(self, session: int) -> tuple[bytearray, int] | None:
-        """A session's LIVE_ORDER rows in the committed log, and its last event there. None without a recorder."""
 
 @final
 class Venue(Host):
@@ -97,6 +88,13 @@ class Venue(Host):
         """For each member's publisher: its blocks, and the last time at which it sent heartbeats, with their lag."""
     def client_clock_ns(self) -> int: ...
     def set_udp_blocked(self, is_blocked: bool) -> None: ...
+    def add_reader(self, timeout_s: float, reconnect_s: float) -> int:
+        """Like `add_client`, for a link without sessions that connects to the members only while a read needs them."""
+    def last_event_seq(self) -> int:
+        """The last committed command that has caused an event."""
+    def has_reply(self, session: int, seq: int) -> bool:
+        """True if the committed log has a reply to this request."""
+    def has_recorder(self) -> bool: ...
     def set_recorder_absent(self, is_absent: bool) -> None: ...
     def end_faults(self) -> None:
         """Leave out all further faults of the seed."""
@@ -122,6 +120,10 @@ class BacktestVenue(Host):
     def __new__(
         cls, last_state: Replica, instruments: Sequence[int], start_ns: int, latencies_ns: tuple[int, int], spool: str
     ) -> Self: ...
+    def funds(self, session: int, all_owners: bool) -> tuple[bytes, dict[bytes, tuple[bytes, bytes]]]:
+        """The funds that a session may see, and their owners."""
+    def orders(self, session: int) -> tuple[bytearray, int]:
+        """A session's LIVE_ORDER rows, and the last event that they reflect."""
     def needs_blocks(self) -> bool: ...
     def feed(self, player: Player, replica: Replica, blocks: Buffer) -> None:
         """Apply the recording's next blocks to the replica, and queue their steps."""
@@ -144,6 +146,8 @@ class BacktestVenue(Host):
 class Link:
     """The link of one client of a venue, with the methods of `client.Link` that a `Client` uses."""
 
+    READ: Final[type[Read[Any]]]
+
     def __new__(cls, host: Host, client: int, on_alarm: Callable[[], None]) -> Self: ...
     @property
     def is_forked(self) -> bool: ...
@@ -155,6 +159,8 @@ class Link:
     def is_connected(self) -> bool: ...
     def fileno(self) -> int: ...
     def clear(self) -> None: ...
+    def watch_stream(self, stream: Read[Any]) -> None: ...
+    def wake(self, read: Read[Any]) -> None: ...
     def arm(self, requests: Sequence[Request]) -> bool: ...
     def open(self) -> bool: ...
     def close(self) -> None: ...

@@ -121,7 +121,7 @@ class RecorderQuery:
             ]
             freshness = "node" if is_current and (asks_node or addresses_of(config).is_cluster) else "cluster"
             timeout_s = config.timeout_s if outage_s is None else outage_s
-            return core.Read.query(
+            return link.READ.query(
                 link, what, encoded, freshness if is_current else "recorded", timeout_s, outage_s is not None
             )
 

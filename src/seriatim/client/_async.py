@@ -193,12 +193,12 @@ class AsyncClient(BaseClient):
         check_time("timeout_s", timeout_s := self._timeout(timeout_s))
         message = encode_message(topic, payload)
         self._waiters.bind_loop()
+        if self._virtual is not None and self._virtual.is_backtest:
+            return await self._virtual.reads.reply(self, topic, await self.publish(topic, payload, key=key), timeout_s)
         with closing(self._session.expect_reply()) as reply:
-            acknowledge_request(reply, response := await self.call(message, key=key))
+            acknowledge_request(reply, await self.call(message, key=key))
             with suppress(TimeoutError):
                 async with asyncio.timeout(timeout_s):
-                    if self._virtual is not None:
-                        return await self._virtual.reply(self, acknowledged_seq(response))
                     await self._waiters.wait_for_read(reply)
             return take_reply(reply, topic, timeout_s)
 
@@ -231,9 +231,9 @@ class AsyncClient(BaseClient):
 
     async def orders(self) -> SessionOrders:
         """See `Client.orders`. The query runs in a thread."""
-        last_known = LastEvent(*self._session.last_known_event)
         if self._virtual is not None:
-            return await self._virtual.orders(self.session, last_known.number)
+            return await self._virtual.reads.orders(self)
+        last_known = LastEvent(*self._session.last_known_event)
         return await asyncio.to_thread(live_orders, self._link.config, self.session, last_known, self._link)
 
     async def balances(self) -> tuple[Balance, ...]:
@@ -250,5 +250,5 @@ class AsyncClient(BaseClient):
 
     async def _funds(self, *, all_owners: bool) -> Funds:
         if self._virtual is not None:
-            return await self._virtual.funds(self.session, all_owners and not self._claim.tenant)
+            return await self._virtual.reads.funds(self, all_owners)
         return await asyncio.to_thread(self._funds_query(all_owners=all_owners))

@@ -190,6 +190,8 @@ class Client(BaseClient):
         """
         check_time("timeout_s", timeout_s := self._timeout(timeout_s))
         message = encode_message(topic, payload)
+        if self._virtual is not None and self._virtual.is_backtest:
+            return self._virtual.reads.blocking_reply(self, topic, self.publish(topic, payload, key=key), timeout_s)
         with closing(self._session.expect_reply()) as reply:
             acknowledge_request(reply, self.call(message, key=key))
             reply.wait(timeout_s)
@@ -229,9 +231,9 @@ class Client(BaseClient):
 
         Raises NoRecorder if there is no recorder, and NoAnswer if the recorder does not reach that event in time.
         """
-        last_known = LastEvent(*self._session.last_known_event)
         if self._virtual is not None:
-            return self._virtual.blocking_orders(self.session, last_known.number)
+            return self._virtual.reads.blocking_orders(self)
+        last_known = LastEvent(*self._session.last_known_event)
         return live_orders(self._link.config, self.session, last_known, self._link)
 
     def balances(self) -> tuple[Balance, ...]:
@@ -256,5 +258,5 @@ class Client(BaseClient):
 
     def _funds(self, *, all_owners: bool) -> Funds:
         if self._virtual is not None:
-            return self._virtual.blocking_funds(self.session, all_owners and not self._claim.tenant)
+            return self._virtual.reads.blocking_funds(self, all_owners)
         return self._funds_query(all_owners=all_owners)()

@@ -5,7 +5,7 @@ from collections.abc import Callable
 import numpy as np
 
 from seriatim._common.virtual import VIRTUAL
-from seriatim._transport.recorder_connection import RecorderConnectionPool
+from seriatim._transport.recorder_connection import LinkSource, RecorderConnectionPool
 from seriatim._transport.recorder_query import UNSIGNED, Form, RecorderQuery, Response
 from seriatim.config import ClientConfig
 from seriatim.engine.terms import LINKED_LISTING, LISTING, LISTING_WITH_MINIMUMS, as_listings, with_layout
@@ -33,13 +33,11 @@ def query_instruments(
 ) -> np.ndarray:
     """Like `instruments`, as a LISTING_WITH_MINIMUMS array and with the options of a `RecorderQuery`."""
     if VIRTUAL.venue is not None:
-        return VIRTUAL.venue.instruments()
+        return VIRTUAL.venue.reads.instruments(config)
     return instrument_rows(instruments_query(config, pool, is_current=is_current).result(check))
 
 
-def instruments_query(
-    config: ClientConfig, pool: RecorderConnectionPool | None, *, is_current: bool = True
-) -> RecorderQuery:
+def instruments_query(config: ClientConfig, pool: LinkSource | None, *, is_current: bool = True) -> RecorderQuery:
     """Return the query for all the fields that a recorder has."""
     request, options = InstrumentsRequest(user=config.user, **UNSIGNED), InstrumentsOptions(minimums=Boolean.TRUE)
     forms = Form(request, OPTIONS_SCHEMA_VERSION, options.encode()), Form(request, trailer=LINKS_TRAILER)

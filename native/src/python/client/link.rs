@@ -121,6 +121,12 @@ impl Link {
 
 #[pymethods]
 impl Link {
+    #[classattr]
+    #[pyo3(name = "READ")]
+    fn read_class(py: Python) -> Bound<pyo3::types::PyType> {
+        py.get_type::<Read>()
+    }
+
     #[new]
     fn new(settings: Settings) -> PyResult<Self> {
         let (config, channels) = settings.split()?;

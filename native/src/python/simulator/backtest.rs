@@ -1,7 +1,7 @@
 //! The venue of a backtest: takes the recording's blocks, and hands out those of the result.
 
 use super::host::Host;
-use crate::python::buffer::Buffer;
+use crate::python::buffer::{Buffer, row_bytes};
 use crate::python::importing::PlayerHandle;
 use crate::python::replica::ReplicaHandle;
 use crate::sequencer::replica::{State, new_replica};
@@ -10,8 +10,11 @@ use dataset::import::log_builder::LogBuilder;
 use dataset::play::Step;
 use engine::command::Command;
 use pyo3::prelude::*;
+use pyo3::types::PyByteArray;
+use recorder::owners::Owners;
 use sequencer::replica::snapshot::ClusterId;
 use sequencer_io::secret::secret;
+use simulator::actors::recorder::query::visible_funds;
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::path::PathBuf;
@@ -51,6 +54,14 @@ impl BacktestVenue {
         host.steps.extend(terms.into_iter().map(|terms| (0, Step::Listing(Command::DefineInstrument(terms)))));
         let host = Host::new(Box::new(host));
         Ok(PyClassInitializer::from(host.share()).add_subclass(Self(host)))
+    }
+
+    fn funds(&self, session: u32, all_owners: bool) -> PyResult<(Vec<u8>, Owners)> {
+        self.with(|host| visible_funds(host.recorded(), session, all_owners))
+    }
+
+    fn orders<'py>(&self, py: Python<'py>, session: u32) -> PyResult<(Bound<'py, PyByteArray>, u64)> {
+        self.with(|host| host.orders(session)).map(|(rows, last_event)| (row_bytes(py, &rows), last_event))
     }
 
     fn needs_blocks(&self) -> PyResult<bool> {

@@ -1,16 +1,13 @@
 //! The base class of the venues in virtual time: their clock, their clients and their log.
 
 use super::Owned;
-use crate::python::buffer::row_bytes;
 use crate::python::call::{catch_panic, lock};
 use crate::python::callback::call_in_module;
 use crate::python::client::{self as real, nanoseconds};
 use crate::python::error::native_error;
 use client::error::Error;
-use engine::rows::LiveOrderRow;
 use pyo3::prelude::*;
-use pyo3::types::{PyByteArray, PyBytes};
-use recorder::owners::{Owners, owners};
+use pyo3::types::PyBytes;
 use simulator::host::{self, Poller};
 use std::any::Any;
 use std::sync::{Arc, Mutex};
@@ -117,37 +114,5 @@ impl Host {
             let indices = (skipped..host.block_count()).take(count_max.unwrap_or(usize::MAX));
             indices.map(|index| PyBytes::new(py, host.block(index))).collect()
         })
-    }
-
-    fn has_recorder(&self) -> PyResult<bool> {
-        self.with(|it| it.host.orders(0).is_some())
-    }
-
-    fn acknowledged_seq(&self) -> PyResult<u64> {
-        self.with(|it| it.host.acknowledged_seq())
-    }
-
-    fn funds(&self, session: u32, all_owners: bool, seq: u64) -> PyResult<Option<(Vec<u8>, Owners)>> {
-        self.with(|Running { host, .. }| {
-            let seq = seq.min(host.acknowledged_seq());
-            let replica = host.recorded().filter(|replica| replica.position().seq >= seq)?;
-            let (engine, mut funds) = (replica.engine(), Vec::new());
-            let roles = replica.sessions().get(session).map(|session| session.roles).unwrap_or_default();
-            let sees_all = all_owners && (roles.get_treasury() || roles.get_administer() || roles.get_observe());
-            if engine.has_funds() {
-                engine.write_funds((!sees_all).then(|| engine.owner_of(session)).as_ref(), &mut funds);
-            }
-            Some((funds, if engine.has_funds() && sees_all { owners(replica) } else { Owners::new() }))
-        })
-    }
-
-    fn orders<'py>(&self, py: Python<'py>, session: u32) -> PyResult<Option<(Bound<'py, PyByteArray>, u64)>> {
-        let Some(found) = self.with(|it| it.host.orders(session))? else { return Ok(None) };
-        let mut rows = Vec::from_iter(found.orders.into_iter().map(LiveOrderRow::from));
-        for order in rows.iter_mut().filter(|order| order.filled > 0) {
-            let value = found.traded_values.get(&order.order_id).copied().unwrap_or(0);
-            order.average_price = value as f64 / order.filled as f64;
-        }
-        Ok(Some((row_bytes(py, &rows), found.last_event)))
     }
 }

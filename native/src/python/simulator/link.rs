@@ -20,9 +20,10 @@ use crate::python::client::{disconnected_error, nanoseconds, order};
 use client::error::Error;
 use client::link::QUIET_INTERVAL_NS;
 use client::transport::Endpoint;
-use client::wait::Wait;
+use client::wait::{READ_CHECK_NS, Wait};
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
+use read::Read;
 use request::Request;
 use sequencer::client::missed::LastEvent;
 use session::Session;
@@ -155,6 +156,12 @@ pub struct Link(Arc<Handle>);
 
 #[pymethods]
 impl Link {
+    #[classattr]
+    #[pyo3(name = "READ")]
+    fn read_class(py: Python) -> Bound<pyo3::types::PyType> {
+        py.get_type::<Read>()
+    }
+
     #[new]
     fn new(host: &Host, client: usize, on_alarm: Py<PyAny>) -> PyResult<Self> {
         let settings = host.with(|Running { host, .. }| {
@@ -199,6 +206,24 @@ impl Link {
             poller.arm(&mut **host, self.0.link.client, timeouts_ns.min().unwrap_or(i64::MAX));
             Ok(true)
         })
+    }
+
+    fn watch_stream(&self, stream: &Read) -> PyResult<()> {
+        self.0.with(|link, _| {
+            let timeout_ns = match link.stream_status(stream.id) {
+                _ if link.is_read_ready(stream.id) => 0,
+                Some(status) if status.is_served => i64::MAX,
+                _ => READ_CHECK_NS,
+            };
+            let Running { host, poller } = link.running();
+            poller.disarm(self.0.link.client);
+            poller.arm(&mut **host, self.0.link.client, timeout_ns);
+            Ok(())
+        })
+    }
+
+    fn wake(&self, read: &Read) {
+        read.is_woken.store(true, Ordering::Relaxed);
     }
 
     #[getter]

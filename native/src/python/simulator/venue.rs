@@ -163,6 +163,23 @@ impl Venue {
         self.with(|venue| venue.set_udp_blocked(is_blocked))
     }
 
+    fn add_reader(&self, timeout_s: f64, reconnect_s: f64) -> PyResult<usize> {
+        let on_clock = |seconds| crate::python::client::nanoseconds(seconds * self.config.timing.clock_rate() as f64);
+        self.with(|venue| venue.add_reader(on_clock(timeout_s), on_clock(reconnect_s)))
+    }
+
+    fn last_event_seq(&self) -> PyResult<u64> {
+        self.with(|venue| venue.context().checker.committed_log().last_event_seq)
+    }
+
+    fn has_reply(&self, session: u32, seq: u64) -> PyResult<bool> {
+        self.with(|venue| venue.context().checker.committed_log().first_reply(session, seq).is_some())
+    }
+
+    fn has_recorder(&self) -> PyResult<bool> {
+        self.with(|venue| venue.has_recorder())
+    }
+
     fn set_recorder_absent(&self, is_absent: bool) -> PyResult<()> {
         self.with(|venue| venue.set_recorder_absent(is_absent))
     }

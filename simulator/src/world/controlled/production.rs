@@ -20,6 +20,7 @@ impl ControlledWorld {
     pub fn step_to(&mut self, limit_ns: i64, has_faults: bool) {
         let Some(Production { scheduler, faults }) = &mut self.production else { return self.step(has_faults) };
         let (world, next) = (&mut self.world, faults.next);
+        world.servers.show_journals(&mut world.context);
         let origin_ns = world.now_ns() - world.context.client_clock_ns();
         let limit_ns = limit_ns.min(origin_ns + next.latest_ns).min(self.alarm.map_or(i64::MAX, |alarm| alarm.at_ns));
         let limit_ns = self.guest.as_ref().map_or(limit_ns, |guest| limit_ns.min(guest.due_ns(&world.context)));
