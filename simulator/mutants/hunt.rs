@@ -1,4 +1,4 @@
-//! Finds the first seed that detects a mutant: `hunt NUMBER SEEDS STEPS NODES`.
+//! Finds the first seed that detects a mutant: `hunt NUMBER SEEDS STEPS NODES REAL_CLIENTS`.
 
 use simulator::run::run;
 use simulator::world::WorldConfig;
@@ -6,13 +6,16 @@ use std::panic::catch_unwind;
 
 fn main() {
     let arguments: Vec<u64> = std::env::args().skip(1).map(|word| word.parse().expect("a number")).collect();
-    let [number, seeds, steps, nodes] = arguments[..] else { panic!("hunt NUMBER SEEDS STEPS NODES") };
+    let [number, seeds, steps, nodes, real_clients] = arguments[..] else {
+        panic!("hunt NUMBER SEEDS STEPS NODES REAL_CLIENTS")
+    };
     std::panic::set_hook(Box::new(|_| {}));
-    for plant in [engine::plant, sequencer::plant, journal::plant, cluster::plant] {
+    for plant in [engine::plant, sequencer::plant, journal::plant, cluster::plant, client::plant] {
         plant(number as u32);
     }
     for seed in 0..seeds {
-        let broken = match catch_unwind(|| run(WorldConfig::standard(nodes as usize, seed), steps).1) {
+        let config = WorldConfig { real_clients: real_clients != 0, ..WorldConfig::standard(nodes as usize, seed) };
+        let broken = match catch_unwind(|| run(config, steps).1) {
             Ok(violation) => violation.map(|violation| violation.what),
             Err(_) => Some("a core panicked".into()),
         };

@@ -88,7 +88,7 @@ A cluster has these instead of clock-back and old-streams:
     help=f"Steps per seed before faults stop. [default: {STEPS}; {CLUSTER_STEPS} in a cluster; {FIX_STEPS} with --fix]",
 )
 @option("--clients", type=Integer(0, CLIENTS_MAX), default=CLIENTS, help="Simulated clients.")
-@option("--real-clients", is_flag=True, help="Use the production client, with recorders and a fallback route.")
+@option("--real-clients", is_flag=True, help="Use the production client, with its readers and a fallback route.")
 @option("--fix", is_flag=True, help="Let the clients trade over FIX, and check that each report arrives once.")
 @option("--faults", default="all", help="Faults to inject: all, none, or a comma-separated list of those below.")
 @option(
@@ -140,7 +140,7 @@ def command(
     if fix and (mutants or real_clients or durability):
         raise click.UsageError("--fix cannot be combined with --mutants, --real-clients or --durability")
     if mutants and real_clients:
-        raise click.UsageError("--mutants runs the standard seeds; leave out --real-clients")
+        raise click.UsageError("--mutants chooses the clients for each mutant; leave out --real-clients")
     if mutants:
         report_mutants(seeds if seeds > 1 else 600, steps, nodes, as_json)
         return

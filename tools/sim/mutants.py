@@ -15,13 +15,14 @@ from seriatim.errors import ConfigError
 from seriatim.simulator.mutants import MUTANTS, Mutant
 from seriatim.simulator.mutants.consensus import CONSENSUS_MUTANTS
 from seriatim.simulator.mutants.funds import FUNDS_MUTANTS, RESTORE_MUTANTS
+from seriatim.simulator.mutants.readers import READER_MUTANTS
 from seriatim.simulator.simulation import CLUSTER_STEPS, STEPS
 from seriatim.tools.output import progress
 
 ROOT = Path(__file__).resolve().parents[2]
-MUTATED_CRATES = ("engine", "sequencer", "journal", "cluster")
-CRATES = ("schemas/rust", *MUTATED_CRATES, "client", "simulator")
-NODE_MUTANTS = MUTANTS + FUNDS_MUTANTS
+MUTATED_CRATES = ("engine", "sequencer", "journal", "cluster", "client")
+CRATES = ("schemas/rust", *MUTATED_CRATES, "recorder", "simulator")
+NODE_MUTANTS = MUTANTS + FUNDS_MUTANTS + READER_MUTANTS
 CLUSTER_MUTANTS = CONSENSUS_MUTANTS + RESTORE_MUTANTS
 ALL_MUTANTS = NODE_MUTANTS + CLUSTER_MUTANTS
 MEMBERS = re.compile(r"^members = \[.*?\]", re.MULTILINE | re.DOTALL)
@@ -55,6 +56,7 @@ def run_mutants(seeds: int, steps: int | None = None, nodes: int | None = None) 
         for number, size in selected:
             default_steps = STEPS if size == 1 else CLUSTER_STEPS
             command = [str(word) for word in (program, number, seeds, default_steps if steps is None else steps, size)]
+            command.append(str(int(ALL_MUTANTS[number - 1] in READER_MUTANTS)))
             completed = subprocess.run(command, capture_output=True, text=True, timeout=HUNT_TIMEOUT_S, check=True)
             results.append({"name": ALL_MUTANTS[number - 1].name, "nodes": size, **json.loads(completed.stdout)})
             advance_to(len(results))
