@@ -138,3 +138,16 @@ def test_a_query_follows_a_paused_leaders_successor(venue: Venue):
     fetch_instruments(venue.config)
     with suspended(venue.cluster.leader()):
         assert number in fetch_instruments(venue.config)
+
+
+def test_queries_without_a_pool_wait_only_once_for_a_silent_recorder(venue: Venue):
+    def first_recorder() -> str | None:
+        """The recorder that a new link asks first."""
+        with closing(RecorderConnectionPool()) as pool:
+            return pool.link_for(venue.config).preferred_recorder()
+
+    fetch_instruments(venue.config)
+    silent = first_recorder()
+    with suspended(venue.recorders[venue.config.recorders.index(silent)]):
+        fetch_instruments(venue.config)
+        assert first_recorder() != silent

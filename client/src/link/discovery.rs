@@ -57,6 +57,7 @@ impl<T: Transport> Link<T> {
         if let Some(index) = directory.recorder_of(connector.chosen, config) {
             self.recorders.preferred = index;
         }
+        self.recorders.follow_hint(config);
         self.address_changes += 1;
     }
 }

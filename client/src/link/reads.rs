@@ -278,11 +278,15 @@ impl<T: Transport> Link<T> {
         Some(stream.status(fetch.map(|it| it.channel.clone()).unwrap_or_default(), fetch.is_some_and(Fetch::is_served)))
     }
 
-    /// Asks the recorder on `channel` first from now on, if it is known.
+    /// Asks the recorder on `channel` first, from now on or from the time that a member names it.
     pub fn prefer_recorder(&mut self, channel: &str) {
-        if let Some(index) = self.config.recorder_channels.iter().position(|other| other == channel) {
-            self.recorders.preferred = index;
-        }
+        self.recorders.hint = Some(channel.into());
+        self.recorders.follow_hint(&self.config);
+    }
+
+    /// Returns the channel of the recorder that the next read asks first.
+    pub fn preferred_recorder(&self) -> Option<&str> {
+        self.config.recorder_channels.get(self.recorders.preferred).map(String::as_str)
     }
 
     /// Takes one step of every running read.

@@ -77,6 +77,8 @@ pub trait Exchange {
 pub struct Recorders<C> {
     /// The index of the recorder to ask first.
     pub preferred: usize,
+    /// The channel to prefer as soon as it is known, until a recorder responds.
+    pub hint: Option<String>,
     /// True while the link uses its fallback.
     pub is_on_fallback: bool,
     /// Counts the changes to the list of recorders.
@@ -94,7 +96,7 @@ struct IdleConnection<C> {
 
 impl<C> Default for Recorders<C> {
     fn default() -> Self {
-        Self { preferred: 0, is_on_fallback: false, list: 0, idle: Vec::new() }
+        Self { preferred: 0, hint: None, is_on_fallback: false, list: 0, idle: Vec::new() }
     }
 }
 
@@ -108,6 +110,12 @@ impl<C: Connection> Recorders<C> {
     pub fn on_new_list(&mut self) {
         (self.preferred, self.list) = (0, self.list + 1);
         self.idle.clear();
+    }
+
+    /// Prefers the hinted recorder, if it is listed.
+    pub fn follow_hint(&mut self, config: &Config) {
+        let index = config.recorder_channels.iter().position(|channel| Some(channel) == self.hint.as_ref());
+        self.preferred = index.unwrap_or(self.preferred);
     }
 
     /// Returns the number of recorders on the current path. On the fallback, the gateway chooses one.
@@ -418,7 +426,7 @@ impl<C: Connection> Fetch<C> {
             true
         });
         if has_data {
-            (self.waiting_since_ns, recorders.preferred) = (now_ns, self.recorder);
+            (self.waiting_since_ns, recorders.preferred, recorders.hint) = (now_ns, self.recorder, None);
             if exchange.stream_silence_ns().is_some() {
                 self.failures = Failures::default();
             }

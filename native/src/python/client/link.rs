@@ -236,7 +236,14 @@ impl Link {
     }
 
     fn prefer_recorder(&self, channel: &str) -> PyResult<()> {
-        self.0.with(|link, _| Ok(link.prefer_recorder(channel)))
+        self.0.with(|link, _| {
+            link.prefer_recorder(channel);
+            Ok(())
+        })
+    }
+
+    fn preferred_recorder(&self) -> PyResult<Option<String>> {
+        self.0.with(|link, _| Ok(link.preferred_recorder().map(String::from)))
     }
 
     fn arm(&self, requests: Vec<PyRef<Request>>) -> PyResult<bool> {

@@ -125,7 +125,10 @@ impl Read {
     }
 
     fn set_waker(&self, woken: &WokenReads) -> PyResult<()> {
-        self.handle.with(|link, _| Ok(link.set_waker(self.id, woken.waker(self.id))))
+        self.handle.with(|link, _| {
+            link.set_waker(self.id, woken.waker(self.id));
+            Ok(())
+        })
     }
 
     fn status(&self) -> PyResult<(u64, String, bool, Option<u64>)> {
@@ -134,7 +137,10 @@ impl Read {
     }
 
     fn acknowledge(&self, seq: u64, is_new: bool) -> PyResult<()> {
-        self.handle.with(|link, now_ns| Ok(link.await_reply(self.id, seq, is_new, now_ns)))
+        self.handle.with(|link, now_ns| {
+            link.await_reply(self.id, seq, is_new, now_ns);
+            Ok(())
+        })
     }
 
     fn no_reply_error(&self, topic: &str, waited_s: f64) -> PyResult<PyErr> {
