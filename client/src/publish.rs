@@ -83,6 +83,19 @@ impl Response {
     }
 }
 
+/// Reads the response to one message, whose first row with a [`Response`] is `row`. Returns the message's seq, and
+/// false if an earlier command may have published it.
+#[inline]
+pub fn acknowledged(row: Option<&EventRow>) -> Result<(u64, bool), PublishError> {
+    match row.and_then(|row| Some((Response::of(row)?, u16::from(row.kind)))) {
+        Some((Response::Published(seq), kind)) => Ok((seq, kind == administered_codec::SBE_TEMPLATE_ID)),
+        Some((Response::Rejected(reason), _)) => Err(PublishError::Rejected(reason)),
+        None => {
+            Err(Error::NoResponse("a query of its outcome has cancelled the message; publish it again".into()).into())
+        }
+    }
+}
+
 /// The counts of a batch's messages.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Progress {

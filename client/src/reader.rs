@@ -19,9 +19,9 @@ pub use barrier::NodeState;
 pub use batch::{Batch, Message, Messages, Position};
 pub use error::ReadError;
 pub use history::SessionBatch;
-pub use query::{Response, Variant};
+pub use query::{Response, SEQ_MARK, Variant};
 pub use request::Request;
-pub use stream::{Content, StreamStatus, Subscriber};
+pub use stream::{Content, SUBSCRIBER_MARK, StreamStatus, Subscriber};
 
 use fetch::{End, Exchange};
 use history::History;

@@ -108,7 +108,7 @@ impl Update {
     }
 
     /// Creates the row for a loaded snapshot.
-    pub fn of_snapshot(number: u64, position: &EventPosition) -> Self {
+    pub(crate) fn of_snapshot(number: u64, position: &EventPosition) -> Self {
         Self { kind: snapshot_packet_codec::SBE_TEMPLATE_ID as u8, ..Self::at(number, position) }
     }
 
@@ -119,7 +119,7 @@ impl Update {
 
     /// Creates the row for a message.
     #[inline]
-    pub fn of(number: u64, position: &EventPosition, message: &Message) -> Self {
+    pub(crate) fn of(number: u64, position: &EventPosition, message: &Message) -> Self {
         let row = Self::at(number, position);
         match *message {
             Message::OrderAdded { order_id, price, shown, side } => {

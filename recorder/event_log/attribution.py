@@ -4,7 +4,7 @@ A follower requests it by appending `MARK` to its `FollowRequest`. Each record i
 messages that begin with `MARK`. A subscriber also gets the record's bus commands, in the same way.
 """
 
-from seriatim.recorder.event_log.session_commands import seal, unseal
+from seriatim.recorder.event_log.session_commands import seal
 
 MARK = b"attribut"
 """Prefix of an attribution message. It is cut to 8 bytes, the size of an SBE header, but is not a valid header."""
@@ -15,9 +15,3 @@ def split_marked(mark: bytes, data: bytes, bytes_max: int) -> list[bytes]:
     """Split a record's attribution or commands into messages."""
     sealed = seal(data) if data else b""
     return [mark + sealed[start : start + bytes_max] for start in range(0, len(sealed), bytes_max)]
-
-
-def join_marked(messages: list[bytes]) -> bytes:
-    """Reverse `split_marked`. Raises `EventLogDamaged`."""
-    sealed = b"".join(message[len(MARK) :] for message in messages)
-    return unseal(sealed, "the attribution or commands of a record") if sealed else b""

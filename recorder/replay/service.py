@@ -268,7 +268,7 @@ class ReplayService(Closeable):
         for session_id, session in sessions.items():
             sent |= session.do_work(self._end_seq, last_index, is_stale=is_stale, response_s=share_s)
             # A recorder that catches up outruns a live stream, unless that selects only some messages.
-            if context.follower.is_caught_up or (session.is_selective and not is_stalled):
+            if context.follower.is_caught_up or (session.has_selection and not is_stalled):
                 session.go_live(context, has_key=bool(self._config.key))
             self._waits.update(session_id, None if session.ended else session.wait)
             if session.ended:

@@ -139,7 +139,7 @@ class ReplaySession:
         return isinstance(self._source, LogSource)
 
     @property
-    def is_selective(self) -> bool:
+    def has_selection(self) -> bool:
         """True if the follower gets no other messages than those that it has selected."""
         return self.subscriber is not None and self.subscriber.selection() is not None
 
@@ -241,21 +241,12 @@ class ReplaySession:
         if time.monotonic() < self._live_retry_at:
             return
         self._live_retry_at = time.monotonic() + LIVE_RETRY_S
+        user, version = native_name(self.user), self._schema_version
         if self.subscriber is None:
-            wanted = Subscription(
-                native_name(self.user),
-                has_key,
-                self._wants_events,
-                self._is_attributed,
-                False,
-                None,
-                self._schema_version,
-            )
+            wanted = Subscription(user, has_key, self._wants_events, self._is_attributed, False, None, version)
         else:
             selection, is_selective = self.subscriber.selection(), self.subscriber.wanted.is_selective
-            wanted = Subscription(
-                native_name(self.user), has_key, True, True, True, selection, is_selective=is_selective
-            )
+            wanted = Subscription(user, has_key, True, True, True, selection, version, is_selective)
         with context.follower.paused():
             state, deadline = context.replica.release().state(), time.monotonic() + TIME_SLICE_S
             context.committer.collect()

@@ -83,7 +83,7 @@ def test_each_kind_of_start_selects_the_messages_that_python_gets(library: Libra
         ]
         with start("BEGINNING") as subscription:
             assert subscription.receive() == expected[0]
-            position = subscription.get("position", "SeriatimPosition")
+            position = subscription.get("subscription_position", "SeriatimLogPosition")
         for kind, at in (
             ("POSITION", position),
             ("POSITION", {"next_seq": expected[1][0]}),

@@ -47,7 +47,7 @@ public final class Reading extends Scenario {
             Message a = news.receive(TIMEOUT);
             equal(List.of(a.seq(), a.topic(), text(a), a.session(), a.user(), a.replyTo()),
                     List.of(seqs[0], topic, "a", client.session(), "operator", 0));
-            Position afterA = news.position().orElseThrow();
+            LogPosition afterA = news.position().orElseThrow();
             Message c = news.receive(TIMEOUT);
             assert news.receive(BRIEF) == null && text(a).equals("a") && c.payloadBuffer().get() == 'c';
             interrupted("", () -> news.receive(TIMEOUT));
@@ -67,7 +67,7 @@ public final class Reading extends Scenario {
         }
         fails(IllegalArgumentException.class, "cannot subscribe", () -> first(Start.NOW, ""));
         fails(IllegalArgumentException.class, "first seq is 1", () -> first(Start.seq(0)));
-        Position foreign = new Position(new UUID(1, 2), 1, 0, 0, OptionalLong.empty());
+        LogPosition foreign = new LogPosition(new UUID(1, 2), 1, 0, OptionalLong.empty());
         assert fails(ReadRefused.class, "", () -> first(Start.position(foreign))).reason() == FollowEnd.OtherJournal;
     }
 

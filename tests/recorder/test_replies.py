@@ -136,16 +136,22 @@ def test_a_service_is_sent_no_message_of_another_topic(venue: Venue, recipient: 
     assert b"flood" not in b"".join(peer.received)
 
 
-def test_a_subscriber_of_an_earlier_release_gets_only_reasons_that_it_knows(venue: Venue):
-    def reasons(version: int) -> list[int]:
-        peer = venue.ask(following(FollowContent.EVENTS, venue.seq), selecting(events=True), version=version)
-        is_record = lambda data: template_of(data) == schemas.EventRecord.TEMPLATE_ID  # noqa: E731
-        venue.serve(peer, lambda: any(map(is_record, peer.received)))
-        return Record.decode(next(filter(is_record, peer.received))).events.rows["reason"].tolist()
+@pytest.mark.parametrize("is_live", [False, True])
+@pytest.mark.parametrize("version", [7, schemas.SCHEMA.version])
+def test_a_subscriber_gets_only_reasons_that_its_release_knows(venue: Venue, version: int, is_live: bool):
+    def rejects() -> list[int]:
+        records = [each for each in peer.received if template_of(each) == schemas.EventRecord.TEMPLATE_ID]
+        return [reason for each in records for reason in Record.decode(each).events.rows["reason"] if reason]
 
+    ask = partial(venue.ask, following(FollowContent.EVENTS, venue.seq), selecting(events=True), version=version)
+    if is_live:
+        with patch("seriatim.recorder.replay.session.LiveStream", wraps=LiveStream) as live:
+            peer = ask()
+            venue.serve(peer, lambda: live.called)
     venue.log_on(TRADER + 1, roles=Roles.ADMINISTER | Roles.TREASURY)
     venue.send(TRADER + 1, SetCustomerStatus(CustomerAction.FREEZE, "nobody"))
     venue.end_block()
     venue.execute(venue.running)
-    [new], [old] = reasons(schemas.SCHEMA.version), reasons(7)
-    assert old <= schemas.RejectReason.TOO_MANY_WITHDRAWALS < new
+    peer = peer if is_live else ask()
+    venue.serve(peer, rejects)
+    assert (rejects()[0] <= schemas.RejectReason.TOO_MANY_WITHDRAWALS) == (version == 7)

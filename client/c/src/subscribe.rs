@@ -5,7 +5,7 @@ use crate::config::SeriatimConfig;
 use crate::error::{SeriatimStatus, guarded_read};
 use crate::pointers::{c_text, many, one, one_mut, texts};
 use crate::publish::{SeriatimKey, read_key, required_text};
-use seriatim_client::{Error, Message, Position, Start, Subscription};
+use seriatim_client::{Error, LogPosition, Message, Start, Subscription};
 use std::ffi::{c_char, c_void};
 use std::ptr::null_mut;
 use std::sync::{Mutex, MutexGuard};
@@ -39,7 +39,7 @@ pub struct SeriatimMessage {
 /// A position in the log, which a program may store.
 #[derive(Clone, Copy)]
 #[repr(C)]
-pub struct SeriatimPosition {
+pub struct SeriatimLogPosition {
     /// The journal's id; zeros if it is unknown.
     pub journal: [u8; 16],
     /// The next seq to read; 0 while a subscription has not reached its start time.
@@ -69,7 +69,7 @@ pub struct SeriatimStart {
     /// A `SeriatimStartKind`.
     pub kind: u8,
     /// The position or the time, if the kind has one.
-    pub position: SeriatimPosition,
+    pub position: SeriatimLogPosition,
 }
 
 /// Connects to a recorder, which needs the role `observe`. `*subscription` becomes the subscription, which
@@ -118,15 +118,16 @@ pub unsafe extern "C" fn seriatim_receive(
 
 /// Sets `*position` to that at which another subscription continues after the last message that was returned.
 #[unsafe(no_mangle)]
-pub unsafe extern "C" fn seriatim_position(
+pub unsafe extern "C" fn seriatim_subscription_position(
     subscription: *const SeriatimSubscription,
-    position: *mut SeriatimPosition,
+    position: *mut SeriatimLogPosition,
 ) -> SeriatimStatus {
     // SAFETY: each pointer is null or valid for its type.
     guarded_read(|| unsafe {
-        let Position { journal, next_seq, epoch, time_ns, .. } =
+        let LogPosition { journal, next_seq, epoch, time_ns } =
             one(subscription, "subscription")?.lock()?.position().unwrap_or_default();
-        *one_mut(position, "position")? = SeriatimPosition { journal, next_seq, time_ns: time_ns.unwrap_or(0), epoch };
+        *one_mut(position, "position")? =
+            SeriatimLogPosition { journal, next_seq, time_ns: time_ns.unwrap_or(0), epoch };
         Ok(())
     })
 }
@@ -181,8 +182,8 @@ impl SeriatimMessage {
 
 impl SeriatimStart {
     fn read(&self) -> Result<Start, Error> {
-        let SeriatimPosition { journal, next_seq, time_ns, epoch } = self.position;
-        let position = Position { journal, next_seq, next_index: 0, epoch, time_ns: (time_ns != 0).then_some(time_ns) };
+        let SeriatimLogPosition { journal, next_seq, time_ns, epoch } = self.position;
+        let position = LogPosition { journal, next_seq, epoch, time_ns: (time_ns != 0).then_some(time_ns) };
         let kinds = [
             (SeriatimStartKind::Beginning, Start::Beginning),
             (SeriatimStartKind::Now, Start::Now),

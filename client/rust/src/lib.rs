@@ -17,7 +17,7 @@ pub use blocking::publish::{Key, PublishIncomplete};
 pub use client::error::{Commands, Error, PublishError};
 pub use client::publish::Progress;
 pub use client::reader::tables::{Listing, SessionOrders};
-pub use client::reader::{Message, Position, ReadError};
+pub use client::reader::{Message, ReadError};
 pub use command::Command;
 pub use config::Config;
 #[cfg(feature = "driver")]
@@ -33,4 +33,4 @@ pub use event::{Event, EventKind};
 /// The SBE codecs and enums of all messages.
 pub use messages;
 pub use sequencer::client::missed::LastEvent;
-pub use subscription::{Start, Subscription};
+pub use subscription::{LogPosition, Start, Subscription};

@@ -10,6 +10,20 @@ use sequencer::event_log::selection::Selection;
 use sequencer::log::publish::check_topic;
 use std::time::Duration;
 
+/// A position in the log. Store all its fields: by them a recorder notices a position that is not on its history, as
+/// after a restore.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct LogPosition {
+    /// The journal's id; zeros if it is unknown.
+    pub journal: [u8; 16],
+    /// The next seq to read.
+    pub next_seq: u64,
+    /// The epoch of the last command that was read; 0 if it is unknown.
+    pub epoch: u32,
+    /// That command's timestamp, if it is known.
+    pub time_ns: Option<i64>,
+}
+
 /// The first message of a subscription.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -23,7 +37,7 @@ pub enum Start {
     /// The first one at or after this time, in nanoseconds since the Unix epoch.
     TimeNs(i64),
     /// The next one of an earlier subscription; see [`Subscription::position`].
-    Position(Position),
+    Position(LogPosition),
 }
 
 /// Receives each message of some topics once, in log order, also through failovers. It reads from a recorder, and needs
@@ -38,6 +52,8 @@ pub struct Subscription {
     start: Option<Position>,
     /// Messages before this time are skipped; 0 once it is reached.
     from_time_ns: i64,
+    /// The error of a batch that could not be read. It is repeated, so that no message is skipped.
+    failure: Option<Error>,
 }
 
 impl Subscription {
@@ -66,7 +82,7 @@ impl Subscription {
             }
         };
         let start = Some(position).filter(|_| from_time_ns == 0);
-        Ok(Self { read, selection, messages: Messages::default(), taken: 0, start, from_time_ns })
+        Ok(Self { read, selection, messages: Messages::default(), taken: 0, start, from_time_ns, failure: None })
     }
 
     /// Waits up to `timeout` for the next message. With zero it only polls.
@@ -83,16 +99,22 @@ impl Subscription {
 
     /// Returns the position at which another subscription continues after the last message that was returned. It also
     /// advances while this one waits on a quiet topic. It is `None` until a start time has been reached.
-    pub fn position(&self) -> Option<Position> {
+    pub fn position(&self) -> Option<LogPosition> {
+        let Position { journal, next_seq, epoch, time_ns, .. } = self.next_position()?;
+        Some(LogPosition { journal, next_seq, epoch, time_ns })
+    }
+
+    fn next_position(&self) -> Option<Position> {
         self.messages.position_after(self.taken).or(self.start).filter(|_| self.from_time_ns == 0)
     }
 
     /// Returns true once there is a message.
     fn fill(&mut self, timeout_ns: i64) -> Result<bool, ReadError> {
         let deadline_ns = self.read.link.now_ns() + timeout_ns;
+        self.failure.clone().map_or(Ok(()), Err)?;
         loop {
             if let Some(Output::Batch(batch)) = self.read.next(Goal::Read, deadline_ns - self.read.link.now_ns())? {
-                self.set_batch(batch)?;
+                self.set_batch(batch).inspect_err(|error| self.failure = Some(error.clone()))?;
             }
             if self.taken < self.messages.count() || self.read.link.now_ns() >= deadline_ns {
                 return Ok(self.taken < self.messages.count());
@@ -101,9 +123,8 @@ impl Subscription {
     }
 
     fn set_batch(&mut self, batch: Batch) -> Result<(), Error> {
-        let (start, end, from_time_ns) = (self.position(), batch.end, self.from_time_ns);
-        let no_sender = || Error::System("the event log lacks the sender of a message; record it again".into());
-        let messages = Messages::select(batch, &self.selection).ok_or_else(no_sender)?;
+        let (start, end, from_time_ns) = (self.next_position(), batch.end, self.from_time_ns);
+        let messages = Messages::select(batch, &self.selection)?;
         let skipped = (0..).map_while(|index| messages.get(index)).take_while(|it| it.time_ns < from_time_ns).count();
         let before_first =
             messages.get(0).map(|first| Position { journal: end.journal, next_seq: first.seq, ..Position::default() });
@@ -117,7 +138,9 @@ impl Subscription {
 
 fn first_position(link: &SharedLink, start: Start, timeout_ns: i64) -> Result<Position, ReadError> {
     let next_seq = match start {
-        Start::Position(position @ Position { next_seq: 1.., .. }) => return Ok(position),
+        Start::Position(LogPosition { journal, next_seq: next_seq @ 1.., epoch, time_ns }) => {
+            return Ok(Position { journal, next_seq, next_index: 0, epoch, time_ns });
+        }
         Start::Seq(0) | Start::Position(_) => {
             return Err(Error::InvalidArgument("the first seq is 1, not 0".into()).into());
         }

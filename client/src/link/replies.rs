@@ -182,10 +182,10 @@ impl<T: Transport> Link<T> {
     fn read_reply_stream(&mut self, slot: Slot, stream: ReadId, now_ns: i64) {
         loop {
             match self.reads.take(stream) {
-                Ok(Some(Output::Batch(batch))) => {
-                    let messages = Messages::select(batch, &self.replies_to(slot)).unwrap_or_default();
-                    (0..).map_while(|index| messages.get(index)).for_each(|it| self.reads.replies.on_reply(slot, it));
-                }
+                Ok(Some(Output::Batch(batch))) => match Messages::select(batch, &self.replies_to(slot)) {
+                    Ok(all) => (0..).map_while(|at| all.get(at)).for_each(|it| self.reads.replies.on_reply(slot, it)),
+                    Err(error) => return self.fail_replies(slot, error.into()),
+                },
                 Ok(Some(_)) => {}
                 Ok(None) => break,
                 Err(error) => return self.fail_replies(slot, error),

@@ -1,5 +1,6 @@
 //! The parts of a stream, their positions, and the messages in them.
 
+use crate::error::Error;
 use engine::rows::EventRow;
 use recorder::attribution::session_owners;
 use sequencer::event_log::selection::Selection;
@@ -96,14 +97,15 @@ struct Entry {
 }
 
 impl Messages {
-    /// Finds the messages. Returns `None` if the batch lacks a sender.
-    pub fn select(batch: Batch, selection: &Selection) -> Option<Self> {
+    /// Finds the messages. Fails if the batch lacks a sender.
+    pub fn select(batch: Batch, selection: &Selection) -> Result<Self, Error> {
+        let no_sender = || Error::System("the event log lacks the sender of a message; record it again".into());
         let range = |part: &[u8], whole: &[u8]| {
             let start = part.as_ptr().addr() - whole.as_ptr().addr();
             start..start + part.len()
         };
         let rows = Vec::from_iter(batch.rows.as_chunks().0.iter().map(EventRow::from_le_bytes));
-        let (owners, mut entries) = (session_owners(&batch.attribution)?, Vec::new());
+        let (owners, mut entries) = (session_owners(&batch.attribution).ok_or_else(no_sender)?, Vec::new());
         for command in bus_commands(&batch.commands, &rows) {
             let Some(message) = selection.select(&command) else { continue };
             entries.push(Entry {
@@ -113,10 +115,10 @@ impl Messages {
                 reply_to: message.reply_to,
                 topic: range(message.topic.as_bytes(), &batch.commands),
                 payload: range(message.payload, &batch.commands),
-                user: range(owners.get(&command.sender)?.0.as_bytes(), &batch.attribution),
+                user: range(owners.get(&command.sender).ok_or_else(no_sender)?.0.as_bytes(), &batch.attribution),
             });
         }
-        Some(Self { batch, entries })
+        Ok(Self { batch, entries })
     }
 
     /// Returns a message by its index.

@@ -10,7 +10,7 @@ use messages::{
 use sequencer::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader};
 
 /// Precedes the seq that a response must reflect, between a request and its other trailer.
-const SEQ_MARK: &[u8] = b"reflects";
+pub const SEQ_MARK: &[u8] = b"reflects";
 
 /// The form of a request for the recorders from a schema version on.
 #[derive(Clone, Debug)]

@@ -10,18 +10,15 @@ use engine::message;
 use engine::rows::EventRow;
 use messages::follow_content::FollowContent;
 use messages::{ReadBuf, block_header_codec, event_record_codec};
+use recorder::pieces::{ATTRIBUTION_MARK, COMMANDS_MARK};
 use sequencer::event_log::selection::Selection;
 use sequencer::log::block::SealedBlock;
 use sequencer::log::frame::MESSAGE_HEADER_BYTES;
 use std::collections::VecDeque;
 use std::mem::offset_of;
 
-/// The trailer that asks for attribution, and the prefix of the messages that carry it.
-const ATTRIBUTION_MARK: &[u8] = b"attribut";
-/// The prefix of the messages that carry a record's bus commands.
-const COMMANDS_MARK: &[u8] = b"commands";
 /// The start of a subscriber's trailer.
-const SUBSCRIBER_MARK: &[u8] = b"messages";
+pub const SUBSCRIBER_MARK: &[u8] = b"messages";
 /// Recorders of earlier schema versions would ignore that trailer.
 const SUBSCRIBER_SCHEMA_VERSION: u16 = 7;
 /// A request must fit one datagram. With longer topics the recorder sends all messages, and the subscriber selects.

@@ -35,7 +35,7 @@ pub fn check_batch(content: &Content, start: &Position, batch: Batch, log: &Comm
             return if events.eq(rows.map(|row| (row.seq, row.index))) { Ok(0) } else { fail("has other events") };
         }
     };
-    let Some(messages) = Messages::select(batch, selection) else { return fail("lacks a sender") };
+    let Ok(messages) = Messages::select(batch, selection) else { return fail("lacks a sender") };
     let logged = log.messages_from(seqs.start).iter().take_while(|message| message.seq < seqs.end);
     let logged = Vec::from_iter(logged.filter(|message| message.is_in(selection)));
     let matches = |(index, logged)| messages.get(index).is_some_and(|message| is_same(&message, logged));

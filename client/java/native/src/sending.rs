@@ -6,10 +6,10 @@ use crate::wire::{Reader, Writer};
 use client::error::NOT_SENT;
 use client::event_queue::Reservation;
 use client::link::Slot;
-use client::publish::{Batch, Response, TimedKey};
+use client::publish::{Batch, Response, TimedKey, acknowledged};
 use client::wait::{Goal, Wait};
 use client_io::shared::Guard;
-use seriatim_client::{Error, Event, EventKind, EventRow, Key, PublishError, PublishIncomplete};
+use seriatim_client::{Error, EventRow, Key, PublishError, PublishIncomplete};
 use std::time::Duration;
 
 /// The start of a call: its session, its timeout and the time.
@@ -104,21 +104,14 @@ impl Command {
     fn take(&self, link: &mut Guard, reservation: Reservation) -> Result<Step, Failure> {
         let (mut rows, mut response) = (Writer::default(), None);
         link.take_reserved(self.start.slot, reservation, |row, _| match self.wanted {
-            Wanted::Seq => response = response.or(Response::of(row).zip(Some(Event(*row).kind()))),
+            Wanted::Seq => response = response.or(Response::of(row).map(|_| *row)),
             _ => rows.0.extend_from_slice(bytes_of(row)),
         });
-        match (self.wanted, response) {
-            (Wanted::Number | Wanted::Events, _) => Ok(Step::Done(rows)),
-            (_, Some((Response::Published(seq), kind))) => {
-                rows.number(seq).number((kind == EventKind::Administered).into());
-                Ok(Step::Done(rows))
-            }
-            (_, Some((Response::Rejected(reason), _))) => Err(PublishError::Rejected(reason).into()),
-            (_, None) => {
-                Err(Error::NoResponse("a query of its outcome has cancelled the message; publish it again".into())
-                    .into())
-            }
+        if let Wanted::Seq = self.wanted {
+            let (seq, is_new) = acknowledged(response.as_ref())?;
+            rows.number(seq).number(is_new.into());
         }
+        Ok(Step::Done(rows))
     }
 }
 

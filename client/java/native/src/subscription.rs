@@ -6,7 +6,7 @@ use crate::failure::Failure;
 use crate::jni::{Address, Buffer, Bytes, Env, This};
 use crate::message::{DATA_BYTES_MAX, Row};
 use crate::wire::{Reader, Writer};
-use seriatim_client::{Position, ReadError, Start, Subscription};
+use seriatim_client::{LogPosition, ReadError, Start, Subscription};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -39,7 +39,7 @@ impl Subscriber {
     fn position(&self) -> Writer {
         let mut out = Writer::default();
         out.optional(self.subscription.position(), |out, it| {
-            out.bytes(it.journal).number(it.next_seq).number(it.next_index.into()).number(it.epoch.into());
+            out.bytes(it.journal).number(it.next_seq).number(it.epoch.into());
             out.optional(it.time_ns, |out, time_ns| _ = out.signed(time_ns));
         });
         out
@@ -52,10 +52,9 @@ fn read_start(arguments: &mut Reader) -> Start {
         "now" => Start::Now,
         "seq" => Start::Seq(arguments.number()),
         "time" => Start::TimeNs(arguments.number() as i64),
-        "position" => Start::Position(Position {
+        "position" => Start::Position(LogPosition {
             journal: arguments.bytes().try_into().expect("an id has 16 bytes"),
             next_seq: arguments.number(),
-            next_index: arguments.number() as u32,
             epoch: arguments.number() as u32,
             time_ns: arguments.flag().then(|| arguments.number() as i64),
         }),

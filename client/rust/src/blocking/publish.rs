@@ -2,9 +2,9 @@
 
 use super::Client;
 use crate::config::nanoseconds;
-use crate::event::{Event, EventKind};
+use crate::event::Event;
 use client::error::{Error, PublishError};
-use client::publish::{Batch, Progress, Response, TimedKey, binary_key, encode, text_key};
+use client::publish::{Batch, Progress, Response, TimedKey, acknowledged, binary_key, encode, text_key};
 use sequencer::log::origin::CommandKey;
 use std::fmt;
 use std::time::Duration;
@@ -74,14 +74,8 @@ impl Client {
         // After a reconnect, both the ack and an outcome may arrive.
         let (mut body, mut events) = (Vec::new(), [Event::default(); 2]);
         encode(topic, payload, key.map(Key::checked).transpose()?, &mut body)?;
-        match self.call(&body[..], &mut events)?.iter().find_map(|event| Some((Response::of(event)?, event.kind()))) {
-            Some((Response::Published(seq), kind)) => Ok((seq, kind == EventKind::Administered)),
-            Some((Response::Rejected(reason), _)) => Err(PublishError::Rejected(reason)),
-            None => {
-                Err(Error::NoResponse("a query of its outcome has cancelled the message; publish it again".into())
-                    .into())
-            }
-        }
+        let mut rows = self.call(&body[..], &mut events)?.iter().map(|event| &event.0);
+        acknowledged(rows.find(|row| Response::of(row).is_some()))
     }
 
     /// Publishes messages in order without waiting for each ack, then waits for all. Returns the last seq, or 0 if

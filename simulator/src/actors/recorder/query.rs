@@ -5,6 +5,7 @@ use crate::actors::controls::body;
 use crate::checkers::committed_log::CommittedLog;
 use crate::context::Context;
 use crate::report::Count;
+use client::reader::SEQ_MARK;
 use engine::rows::LiveOrderRow;
 use engine::{LiveOrder, message};
 use messages::boolean::Boolean;
@@ -22,8 +23,6 @@ use sequencer::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader, aligned};
 use sequencer::replica::Replica;
 use std::collections::{BTreeMap, VecDeque};
 
-/// Precedes the seq that a response must reflect; see `recorder/replay/table_source.py`.
-const SEQ_MARK: &[u8] = b"reflects";
 /// The length of a request's seq and session in a `RepliesRequest`.
 const LOOKUP_BYTES: usize = 12;
 

@@ -5,6 +5,7 @@ use super::state::{JOURNAL_ID, Journal};
 use crate::checkers::committed_log::CommittedLog;
 use crate::context::Context;
 use client::reader::Position;
+use client::reader::SUBSCRIBER_MARK;
 use messages::follow_content::FollowContent;
 use messages::follow_end::FollowEnd;
 use messages::{ReadBuf, SBE_SCHEMA_VERSION, follow_request_codec};
@@ -14,9 +15,6 @@ use recorder::span::Span;
 use sequencer::event_log::selection::Selection;
 use sequencer::log::frame::MESSAGE_HEADER_BYTES;
 use std::collections::VecDeque;
-
-/// The start of a subscriber's trailer; see `recorder/follow/bus_request.py`.
-const SUBSCRIBER_MARK: &[u8] = b"messages";
 
 #[derive(Default)]
 pub struct Stream {

@@ -27,7 +27,7 @@ public final class Start {
     }
 
     /** Returns the next message of an earlier subscription; see {@link Subscription#position}. */
-    public static Start position(Position position) {
+    public static Start position(LogPosition position) {
         Objects.requireNonNull(position, "position");
         return new Start(out -> position.write(out.text("position")));
     }

@@ -66,8 +66,8 @@ public final class Subscription implements AutoCloseable {
      * Returns the position after the last message that was returned, also after a close. It advances on a quiet topic
      * too. It is empty until a start time has been reached.
      */
-    public synchronized Optional<Position> position() {
-        return new Wire.Reader(lastPosition == null ? position(address) : lastPosition).optional(Position::read);
+    public synchronized Optional<LogPosition> position() {
+        return new Wire.Reader(lastPosition == null ? position(address) : lastPosition).optional(LogPosition::read);
     }
 
     /** Disconnects. A second call does nothing. */

@@ -11,27 +11,26 @@ import java.util.UUID;
  *
  * @param journal the journal's id; zeros if it is unknown
  * @param nextSeq the next seq to read
- * @param nextIndex the index of the next event among those of that seq
  * @param epoch the epoch of the last command that was read; 0 if it is unknown
  * @param timeNs that command's timestamp, if it is known
  */
-public record Position(UUID journal, long nextSeq, int nextIndex, int epoch, OptionalLong timeNs) {
+public record LogPosition(UUID journal, long nextSeq, int epoch, OptionalLong timeNs) {
     /** Checks that no field is null. */
-    public Position {
+    public LogPosition {
         Objects.requireNonNull(journal, "journal");
         Objects.requireNonNull(timeNs, "timeNs");
     }
 
-    static Position read(Wire.Reader in) {
+    static LogPosition read(Wire.Reader in) {
         ByteBuffer id = ByteBuffer.wrap(in.bytes());
-        return new Position(new UUID(id.getLong(), id.getLong()), in.number(), in.integer(), in.integer(),
+        return new LogPosition(new UUID(id.getLong(), id.getLong()), in.number(), in.integer(),
                 in.flag() ? OptionalLong.of(in.number()) : OptionalLong.empty());
     }
 
     void write(Wire.Writer out) {
         ByteBuffer id = ByteBuffer.allocate(2 * Long.BYTES);
         out.bytes(id.putLong(journal.getMostSignificantBits()).putLong(journal.getLeastSignificantBits()).array());
-        out.number(nextSeq).number(nextIndex).number(epoch).flag(timeNs.isPresent());
+        out.number(nextSeq).number(epoch).flag(timeNs.isPresent());
         timeNs.ifPresent(out::number);
     }
 }
