@@ -183,16 +183,6 @@ impl<C: Connection> Sessions<C> {
             false => self.logging_on.remove(&slot),
         };
     }
-
-    /// Ends a session's logon with an error for the program.
-    fn fail(&mut self, slot: Slot, state: State, error: Error) {
-        self.set_state(slot, state);
-        if state == State::Closed {
-            self.get(slot).close();
-        }
-        self.get(slot).error = Some(Box::new(error));
-        self.mark_ready(slot);
-    }
 }
 
 impl<T: Transport> Link<T> {
@@ -483,7 +473,7 @@ impl<T: Transport> Link<T> {
         let (Some(Status::Failed(reason)), false) = (status, self.config.is_cluster) else { return };
         for slot in self.sessions.logging_on.clone() {
             if self.session(slot).protocol.is_none() {
-                self.sessions.fail(slot, State::Closed, Error::Disconnected(reason.clone()));
+                self.fail(slot, State::Closed, Error::Disconnected(reason.clone()));
             }
         }
     }
@@ -559,6 +549,18 @@ impl<T: Transport> Link<T> {
             self.last_traffic_ns = now_ns;
         }
         self.show_presence(awaits_ack, acked, now_ns);
+        self.watch_requesters(now_ns);
+    }
+
+    /// Ends a session's logon, and its waits for replies, with an error for the program.
+    fn fail(&mut self, slot: Slot, state: State, error: Error) {
+        self.fail_replies(slot, error.clone().into());
+        self.sessions.set_state(slot, state);
+        if state == State::Closed {
+            self.sessions.get(slot).close();
+        }
+        self.sessions.get(slot).error = Some(Box::new(error));
+        self.sessions.mark_ready(slot);
     }
 
     fn notice(&mut self, notice: Notice) {

@@ -94,7 +94,7 @@ impl Read {
         Self::new(what, freshness, timeout_ns, Kind::Query(Query::new(variants)))
     }
 
-    /// Makes a query wait for as long as a recorder responds, also if that lags or has no free slot.
+    /// Makes a read wait for as long as a recorder responds, also if that lags or has no free slot.
     pub fn patient(self) -> Self {
         Self { is_patient: true, ..self }
     }
@@ -144,10 +144,10 @@ impl Read {
         let End::Ended(reason, position) = end else { return Some(Err(ReadError::too_old(&self.what, channel))) };
         Some(match (&mut self.kind, reason) {
             (_, Stopping) | (Kind::Stream(_), Complete) => return None,
+            (_, TooMany) if self.is_patient => return None,
             (Kind::Stream(stream), Gone) => Err(ReadError::truncated(stream.next_seq(), position)),
             (Kind::Stream(_), Rewound) => Err(ReadError::Rewound(position)),
             (Kind::Stream(_), _) => Err(ReadError::follower_refused(reason)),
-            (_, TooMany) if self.is_patient => return None,
             (Kind::Query(query), Complete) => return query.complete().then_some(Ok(())),
             (Kind::History(history), Complete) => return history.complete().then_some(Ok(())),
             (Kind::History(history), Gone) => Err(history.gone_error(position)),

@@ -15,10 +15,12 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import seriatim.client.*;
@@ -359,6 +361,29 @@ public final class Trading extends Scenario {
             fails(Closed.class, "", () -> client.send(new CommandBuffer(1).add(bid(1))));
             assert client.lastEvent().number() == executed + 1;
         }
+    }
+
+    void everyCloseCompletesTheFuturesEvenOnTheTimerOfTheJdk() throws Exception {
+        Client client = connect();
+        List<CompletableFuture<?>> futures = new ArrayList<>();
+        for (int index = 0; index < 500; index++) {
+            futures.add(client.requestAsync("unanswered", new byte[0], null, TIMEOUT));
+        }
+        CompletableFuture<Void> blocked = new CompletableFuture<>();
+        client.requestAsync("unanswered", new byte[0], null, Duration.ofMillis(300)).whenComplete((reply, failure) -> {
+            blocked.complete(null);
+            futures.get(0).handle((value, thrown) -> thrown).join();
+        });
+        get(blocked);
+        BooleanSupplier close = () -> {
+            client.close();
+            return futures.stream().allMatch(Future::isDone);
+        };
+        CompletableFuture<Void> timeout = new CompletableFuture<>();
+        Future<Boolean> onTimer = timeout.handle((value, failure) -> close.getAsBoolean());
+        timeout.orTimeout(0, TimeUnit.SECONDS);
+        waitFor(timeout::isDone);
+        assert close.getAsBoolean() && get(onTimer);
     }
 
     void aForgottenClientIsClosedAndLetsTheJvmExit() throws Exception {

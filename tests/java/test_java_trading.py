@@ -68,6 +68,7 @@ def suspend_as_asked(program: JavaProgram, node: SupervisedNode) -> None:
         "errorsAreTypedAndSendNothing",
         "pollingAllocatesNothing",
         "closeIsSafeFromAnywhere",
+        "everyCloseCompletesTheFuturesEvenOnTheTimerOfTheJdk",
     ],
 )
 def test_with_a_running_node(scenario: str, start: Start):

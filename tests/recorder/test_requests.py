@@ -13,7 +13,7 @@ import pytest
 from seriatim import AsyncClient, Client, ClientConfig, Link, subscribe
 from seriatim._core.bus import encode
 from seriatim.auth.users import User
-from seriatim.errors import Disconnected, FollowRefused, NoAnswer, NoRecorder
+from seriatim.errors import Disconnected, FollowRefused, NoAnswer, NoRecorder, SessionTakenOver
 from seriatim.recorder.follow.bus import VenueBus
 from seriatim.recorder.follow.bus_request import BusRequest
 from seriatim.schemas import Roles
@@ -55,6 +55,18 @@ def test_hundreds_of_threads_and_sessions_wait_at_once_without_a_follower(alice:
         for request in reversed(held):
             replier.submit(encode("held", request.payload, request.seq, request.session))
         assert list(replies) == sent
+
+
+def test_a_takeover_ends_a_wait_although_nothing_polls(alice: ClientConfig, operator: ClientConfig):
+    with (
+        subscribe("unanswered", start="now", config=operator) as requests,
+        Client(alice, name="till") as first,
+        ThreadPoolExecutor(1) as pool,
+    ):
+        waiting = pool.submit(first.request, "unanswered", b"")
+        take(requests, 1)
+        with Client(alice, name="till"), pytest.raises(SessionTakenOver):
+            waiting.result()
 
 
 def test_tasks_get_their_replies_and_closing_ends_a_wait(alice: ClientConfig):

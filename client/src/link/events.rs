@@ -74,10 +74,11 @@ impl<T: Transport> Link<T> {
             // Here the cause may be a second challenge, which invalidates the connection too.
             SessionError::LoggedOff if !self.config.is_shared => self.drop_connection(),
             SessionError::LoggedOff => self.sessions.set_state(slot, State::Waiting { retry_ns: 0 }),
-            SessionError::TakenOver => self.sessions.fail(slot, State::TakenOver, error),
+            SessionError::TakenOver => self.fail(slot, State::TakenOver, error),
             SessionError::Lost { .. } => {
+                self.fail_replies(slot, error.clone().into());
                 self.end_logon(slot);
-                self.sessions.fail(slot, State::Closed, error);
+                self.fail(slot, State::Closed, error);
             }
             // The node has resumed responding while the program was idle.
             SessionError::OutcomeUnknown { first, .. } if first <= self.session(slot).acked_through => {}

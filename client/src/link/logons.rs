@@ -175,10 +175,10 @@ impl<T: Transport> Link<T> {
             return;
         };
         if self.sessions.sole_slot.is_some() {
-            return self.sessions.fail(slot, State::Closed, Error::SingleSessionNode);
+            return self.fail(slot, State::Closed, Error::SingleSessionNode);
         }
         if let Some(replaced) = self.sessions.route(id).filter(|other| *other != slot) {
-            self.sessions.fail(replaced, State::TakenOver, Error::TakenOver(id));
+            self.fail(replaced, State::TakenOver, Error::TakenOver(id));
         }
         match self.previous {
             Some(_) => {
@@ -194,7 +194,7 @@ impl<T: Transport> Link<T> {
         let (session, path) = (self.sessions.get(slot), usize::from(peer.handshake.endpoint == Endpoint::FallbackNode));
         if let Err(error) = session.on_opened(opened, &mut peer.connection, path, now_ns) {
             peer.connection.push_message(&requests::disconnect(opened.logon.session, opened.logon.epoch));
-            return self.sessions.fail(slot, State::Closed, error);
+            return self.fail(slot, State::Closed, error);
         }
         if session.is_catching_up() {
             self.catching_up.insert(slot);
@@ -212,7 +212,7 @@ impl<T: Transport> Link<T> {
         match reason {
             RefusalReason::NotLeader => self.drop_connection(),
             RefusalReason::Restored => {
-                self.sessions.fail(slot, State::Closed, Error::Restored { session: id, last_event: expected });
+                self.fail(slot, State::Closed, Error::Restored { session: id, last_event: expected });
             }
             // A leader with a full or stalled disk transfers its leadership, so even a first logon is retried.
             RefusalReason::IntakeStopped if !is_first || self.config.is_cluster => {
@@ -220,9 +220,9 @@ impl<T: Transport> Link<T> {
             }
             // The logon has ended while it was moving. The next attempt succeeds, or learns the cause.
             RefusalReason::NotLoggedOn => self.sessions.set_state(slot, State::Waiting { retry_ns: 0 }),
-            _ if is_first => self.sessions.fail(slot, State::Closed, Error::LogonRefused(reason)),
-            RefusalReason::StaleEpoch => self.sessions.fail(slot, State::TakenOver, Error::TakenOver(id)),
-            _ => self.sessions.fail(slot, State::Refused, Error::LogonRefused(reason)),
+            _ if is_first => self.fail(slot, State::Closed, Error::LogonRefused(reason)),
+            RefusalReason::StaleEpoch => self.fail(slot, State::TakenOver, Error::TakenOver(id)),
+            _ => self.fail(slot, State::Refused, Error::LogonRefused(reason)),
         }
     }
 

@@ -2,7 +2,7 @@
 //! [`Replies`](crate::reader::replies::Replies).
 
 use super::{Link, Slot};
-use crate::config::SECOND_NS;
+use crate::config::{EVENTS_PER_POLL, SECOND_NS};
 use crate::error::{Error, Seconds};
 use crate::reader::{Content, Freshness, Messages, Output, Position, Read, ReadError, ReadId, Subscriber};
 use crate::requests;
@@ -78,7 +78,18 @@ impl<T: Transport> Link<T> {
         }
     }
 
-    fn fail_replies(&mut self, slot: Slot, error: ReadError) {
+    /// Decodes the frames of the sessions that wait for replies, because one may end its logon while no call reads it.
+    pub(super) fn watch_requesters(&mut self, now_ns: i64) {
+        let is_unread = |slot: &Slot| {
+            let session = self.session(*slot);
+            session.is_logged_on() && !session.inbox.is_empty() && session.queue.len() < EVENTS_PER_POLL
+        };
+        for slot in Vec::from_iter(self.reads.replies.requesters.keys().copied().filter(is_unread)) {
+            self.receive(slot, EVENTS_PER_POLL, now_ns);
+        }
+    }
+
+    pub(super) fn fail_replies(&mut self, slot: Slot, error: ReadError) {
         self.reads.replies.fail_session(slot, &error).inspect(|stream| self.reads.remove(*stream));
         self.reads.notify_replies();
     }
@@ -127,7 +138,7 @@ impl<T: Transport> Link<T> {
         let Some(next_seq) = self.reads.replies.begin_stream(slot) else { return };
         let content = Content::Messages(Subscriber { selection: Some(self.replies_to(slot)), ..Subscriber::default() });
         let (id, start) = (self.reads.new_id(), Position { next_seq, ..Position::default() });
-        self.reads.insert(id, Read::stream(content, start, self.config.timeout_ns), now_ns);
+        self.reads.insert(id, Read::stream(content, start, self.config.timeout_ns).patient(), now_ns);
         let requester = self.reads.replies.requesters.get_mut(&slot).expect("a period has a requester");
         requester.stream.replace(id).inspect(|earlier| self.reads.remove(*earlier));
         self.reads.has_reply_streams = true;
@@ -173,7 +184,7 @@ impl<T: Transport> Link<T> {
         match (error, replies.requesters.get_mut(&slot)) {
             (ReadError::Refused(FollowEnd::UnsupportedVersion, _), Some(requester)) => {
                 requester.needs_stream = true;
-                replies.look_up_again(id);
+                replies.end_period(slot);
             }
             _ => replies.end(id, Err(error.clone())),
         }

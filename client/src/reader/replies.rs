@@ -42,6 +42,8 @@ struct Ticket {
     slot: Slot,
     seq: u64,
     state: State,
+    /// True if an earlier command has published the request. Its sender may not have read its ack yet.
+    is_repeated: bool,
     /// The first reply of the period, which counts unless a lookup finds an earlier one.
     forwarded: Option<Message<'static>>,
     result: Option<Result<Message<'static>, ReadError>>,
@@ -107,7 +109,7 @@ impl Replies {
         let requester = self.requesters.entry(slot).or_default();
         requester.unacknowledged += 1;
         let state = State::Unacknowledged { period: requester.period };
-        self.tickets.insert(id, Ticket { slot, seq: 0, state, forwarded: None, result: None });
+        self.tickets.insert(id, Ticket { slot, seq: 0, state, is_repeated: false, forwarded: None, result: None });
     }
 
     /// Begins a period of the node. Replies from before it may have been missed.
@@ -146,6 +148,7 @@ impl Replies {
             return;
         };
         (ticket.seq, ticket.state, ticket.forwarded) = (seq, State::Missed, requester.early.get(&seq).cloned());
+        ticket.is_repeated = !is_new;
         requester.waiting.insert((seq, id));
         requester.unacknowledged -= 1;
         if requester.unacknowledged == 0 {
@@ -183,17 +186,20 @@ impl Replies {
 
     /// Takes a reply that the node or the session's stream has delivered.
     pub fn on_reply(&mut self, slot: Slot, message: Message) {
-        let Some(requester) = self.requesters.get_mut(&slot) else { return };
+        // Any publisher can name any seq, also that of a later request.
         let seq = message.reply_to;
+        let Some(requester) = self.requesters.get_mut(&slot).filter(|_| seq < message.seq) else { return };
         let ids = Vec::from_iter(requester.waiting.range((seq, 0)..=(seq, ReadId::MAX)).map(|(_, id)| *id));
-        if ids.is_empty() && requester.unacknowledged > 0 && !requester.early.contains_key(&seq) {
+        if ids.iter().all(|id| self.tickets[id].is_repeated)
+            && requester.unacknowledged > 0
+            && !requester.early.contains_key(&seq)
+        {
             requester.early_bytes += ENTRY_BYTES + message.payload.len();
-            requester.early.insert(seq, message.into_owned());
+            requester.early.insert(seq, message.clone().into_owned());
             if requester.early_bytes > EARLY_BYTES_MAX && requester.period != 0 {
                 self.last_period += 1;
                 (requester.period, requester.early, requester.early_bytes) = (self.last_period, BTreeMap::new(), 0);
             }
-            return;
         }
         for id in ids {
             let ticket = self.tickets.get_mut(&id).expect("a waiting ticket exists");
@@ -253,14 +259,6 @@ impl Replies {
             ReadError::Gone(0, format!("the request of seq {seq} was truncated, perhaps with its reply; use a new key"))
         };
         self.end(id, message_of(reply).map(Message::into_owned).ok_or_else(gone));
-    }
-
-    /// Makes a ticket wait for another lookup.
-    pub fn look_up_again(&mut self, id: ReadId) {
-        if let Some(ticket) = self.tickets.get_mut(&id) {
-            ticket.state = State::Missed;
-            self.missed.insert(id);
-        }
     }
 
     /// Ends all tickets of a session with an error, and returns its stream.

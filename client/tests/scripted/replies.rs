@@ -178,3 +178,46 @@ fn closing_a_session_ends_its_waits_and_wakes_them() {
         assert!(matches!(it.script.output(id), Err(ReadError::Client(Error::Disconnected(_)))));
     }
 }
+
+#[test]
+fn a_message_that_precedes_a_request_is_not_its_reply() {
+    let mut it = Requester::new(8);
+    let id = it.expect();
+    it.forward([reply(10, 11), reply(12, 11)].concat());
+    it.acknowledge(id, 11, true);
+    assert_eq!(it.reply_seq(id), Some(12));
+}
+
+#[test]
+fn a_reply_reaches_its_sender_although_a_repetition_was_acknowledged_first() {
+    let mut it = Requester::new(8);
+    let (first, _repeated) = (it.expect(), it.request(5, false));
+    it.forward(reply(7, 5));
+    it.acknowledge(first, 5, true);
+    assert_eq!(it.reply_seq(first), Some(7));
+}
+
+#[test]
+fn a_stream_of_replies_waits_for_a_full_recorder() {
+    let mut it = Requester::new(7);
+    let id = it.request(5, true);
+    send(&it.script.accept_as(RECORDER, 7), [ended(FollowEnd::TooMany, 0)]);
+    it.script.run(300);
+    assert_eq!(it.reply_seq(id), None);
+    assert_eq!(requests(&it.script.accept_as(RECORDER, 7), follow_request_codec::SBE_TEMPLATE_ID).len(), 1);
+}
+
+#[test]
+fn a_stream_serves_the_other_requests_after_the_one_that_needed_it_has_ended() {
+    let mut it = Requester::new(8);
+    let (_new, repeated) = (it.request(6, true), it.request(5, false));
+    report(&it.node, 100);
+    it.script.run(2);
+    let recorder = Rc::clone(it.script.wires(RECORDER).next_back().unwrap());
+    challenge(&recorder, *requests(&recorder, connect_codec::SBE_TEMPLATE_ID).last().unwrap(), None);
+    recorder.borrow_mut().responses.back_mut().unwrap()[6..8].copy_from_slice(&7_u16.to_le_bytes());
+    it.script.link.poll_reads(it.script.now_ns);
+    it.script.link.end_read(repeated);
+    it.script.run(2);
+    assert_eq!(last_request(&it.script.accept_as(RECORDER, 7))[16..24], 6_u64.to_le_bytes());
+}

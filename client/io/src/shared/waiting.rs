@@ -184,7 +184,7 @@ impl Guard<'_> {
         self.transport.fd()
     }
 
-    /// Ends the parks of all waiting threads, and makes the descriptor readable.
+    /// Ends the parks of the threads that read the link, and makes the descriptor readable.
     pub fn wake(&mut self) {
         let State { link, waiters, .. } = &mut *self.0;
         waiters.is_armed = true;

@@ -2,8 +2,9 @@ package seriatim.client;
 
 import java.util.ArrayDeque;
 import java.util.Queue;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -11,7 +12,9 @@ import java.util.concurrent.TimeUnit;
  * another thread continues with the rest. So a callback may block, even on a later future.
  */
 final class Callbacks implements Executor {
-    private static final Executor LATER = CompletableFuture.delayedExecutor(10, TimeUnit.MILLISECONDS, Threads.POOL);
+    /** Not the JDK's timer, because that runs the callbacks of {@code orTimeout}, which may wait for this class. */
+    private static final ScheduledExecutorService TIMER =
+            new ScheduledThreadPoolExecutor(1, task -> Threads.daemon("seriatim-timer", task));
 
     private final Queue<Runnable> queue = new ArrayDeque<>();
     /** Identifies the thread that may take the next task; null if there is none. */
@@ -54,7 +57,7 @@ final class Callbacks implements Executor {
     private void watch() {
         long seen = taken;
         isWatched = true;
-        LATER.execute(() -> check(seen));
+        TIMER.schedule(() -> check(seen), 10, TimeUnit.MILLISECONDS);
     }
 
     private synchronized void check(long seen) {

@@ -51,19 +51,15 @@ final class Calls {
 
     /** Closes the session, and returns once every future is complete. Only the first call reports an error. */
     void close() {
-        boolean isFirst = false;
         try {
             synchronized (closing) {
-                isFirst = !isClosed;
-                isClosed = true;
-                if (isFirst) {
+                if (!isClosed) {
+                    isClosed = true;
                     session.close(session.address);
                 }
             }
         } finally {
-            if (isFirst) {
-                awaitFutures();
-            }
+            awaitFutures();
         }
     }
 
