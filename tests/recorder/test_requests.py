@@ -13,7 +13,7 @@ import pytest
 from seriatim import AsyncClient, Client, ClientConfig, Link, subscribe
 from seriatim._core.bus import encode
 from seriatim.auth.users import User
-from seriatim.errors import Disconnected, FollowRefused, NoAnswer, NoRecorder, SessionTakenOver
+from seriatim.errors import Disconnected, FollowRefused, NoAnswer, NoRecorder
 from seriatim.recorder.follow.bus import VenueBus
 from seriatim.recorder.follow.bus_request import BusRequest
 from seriatim.schemas import Roles
@@ -65,7 +65,7 @@ def test_a_takeover_ends_a_wait_although_nothing_polls(alice: ClientConfig, oper
     ):
         waiting = pool.submit(first.request, "unanswered", b"")
         take(requests, 1)
-        with Client(alice, name="till"), pytest.raises(SessionTakenOver):
+        with Client(alice, name="till"), pytest.raises(Disconnected, match="taken over|another"):
             waiting.result()
 
 

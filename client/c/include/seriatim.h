@@ -967,7 +967,7 @@ typedef struct SeriatimFeedState {
 } SeriatimFeedState;
 
 // A position in the log, which a program may store.
-typedef struct SeriatimPosition {
+typedef struct SeriatimLogPosition {
     // The journal's id; zeros if it is unknown.
     uint8_t journal[16];
     // The next seq to read; 0 while a subscription has not reached its start time.
@@ -976,14 +976,14 @@ typedef struct SeriatimPosition {
     int64_t time_ns;
     // The log's epoch at that command; 0 if it is unknown.
     uint32_t epoch;
-} SeriatimPosition;
+} SeriatimLogPosition;
 
 // The first message of a subscription.
 typedef struct SeriatimStart {
     // A `SeriatimStartKind`.
     uint8_t kind;
     // The position or the time, if the kind has one.
-    struct SeriatimPosition position;
+    struct SeriatimLogPosition position;
 } SeriatimStart;
 
 // A published message with its position in the log.
@@ -1220,7 +1220,8 @@ SeriatimStatus seriatim_receive(const struct SeriatimSubscription *subscription,
                                 bool *has_message);
 
 // Sets `*position` to that at which another subscription continues after the last message that was returned.
-SeriatimStatus seriatim_position(const struct SeriatimSubscription *subscription, struct SeriatimPosition *position);
+SeriatimStatus seriatim_subscription_position(const struct SeriatimSubscription *subscription,
+                                              struct SeriatimLogPosition *position);
 
 // Disconnects a subscription, and frees it. No other thread may be using it. NULL is ignored.
 SeriatimStatus seriatim_unsubscribe(struct SeriatimSubscription *subscription);
