@@ -65,7 +65,7 @@ def test_a_takeover_ends_a_wait_although_nothing_polls(alice: ClientConfig, oper
     ):
         waiting = pool.submit(first.request, "unanswered", b"")
         take(requests, 1)
-        with Client(alice, name="till"), pytest.raises(Disconnected, match="taken over|another"):
+        with Client(alice, name="till"), pytest.raises(Disconnected, match="logged on elsewhere"):
             waiting.result()
 
 
