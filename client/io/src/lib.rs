@@ -5,6 +5,7 @@ mod aeron_client;
 mod checked_lock;
 pub mod connection;
 pub mod feed;
+pub mod resolvers;
 pub mod shared;
 pub mod transport;
 

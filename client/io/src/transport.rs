@@ -2,6 +2,7 @@
 
 use crate::aeron_client::AeronClient;
 use crate::connection::AeronConnection;
+use crate::resolvers::shared_resolver;
 use aeron_io::invoker::SocketParker;
 use aeron_io::resolver::Resolver;
 use aeron_io::wakeup_fd::WakeupFd;
@@ -189,7 +190,7 @@ impl Transport for AeronTransport {
         let server = |channel: &str, uses_egress: bool| {
             let resolver = known.iter().find(|resolver| resolver.channel() == channel).cloned();
             let egress = self.egress.clone().filter(|_| uses_egress);
-            Server { resolver: resolver.unwrap_or_else(|| Resolver::new(channel)), egress }
+            Server { resolver: resolver.unwrap_or_else(|| shared_resolver(channel)), egress }
         };
         self.members.extend(members.iter().map(|channel| server(channel, true)));
         // A channel for a remote node's responses does not apply to a local recorder.

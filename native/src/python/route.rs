@@ -39,11 +39,7 @@ pub mod route {
     impl Resolver {
         #[new]
         fn new(channel: &str) -> Self {
-            Self(aeron_io::resolver::Resolver::new(channel))
-        }
-
-        fn refresh(&self) {
-            self.0.refresh();
+            Self(client_io::resolvers::shared_resolver(channel))
         }
 
         fn route(&self) -> PyResult<Option<Route>> {

@@ -20,11 +20,9 @@ class Route:
 
 @final
 class Resolver:
-    """Finds a channel's route in the background. No method blocks."""
+    """Finds a channel's route in the background. No method blocks. A process shares the last known routes."""
 
     def __new__(cls, channel: str) -> Self: ...
-    def refresh(self) -> None:
-        """Start a lookup, unless one is running."""
     def route(self) -> Route | None:
         """Return the route for a new connection, or None if it must wait. Raises LookupError if none was ever found."""
     @property

@@ -1,17 +1,10 @@
 """Looks up the host names in a channel without blocking."""
 
-import os
-from functools import lru_cache
-
 from seriatim._core.route import Resolver, Route
 from seriatim.aeron import UnknownHostError
 
 LOOKUP_CHECK_S = 0.002
 """The interval at which to check a lookup, if there is nothing else to do until it ends."""
-
-_resolver_of = lru_cache(maxsize=256)(Resolver)
-"""A process shares its resolvers, so that a slow lookup's result outlasts the connection that has asked for it."""
-os.register_at_fork(after_in_child=_resolver_of.cache_clear)  # their threads do not exist in the child
 
 
 class Lookup:
@@ -19,8 +12,7 @@ class Lookup:
 
     def __init__(self, channel: str) -> None:
         self.channel = channel
-        self._resolver = _resolver_of(channel)
-        self._resolver.refresh()
+        self._resolver = Resolver(channel)
         self._route: Route | None = None
         self._error = ""
 

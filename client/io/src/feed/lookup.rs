@@ -1,16 +1,9 @@
 //! The name lookup for one line. If it fails or is slow, the last known address is used.
 
-use crate::shared::forks;
+use crate::resolvers::shared_resolver;
 use aeron_io::resolver::Resolver;
 use aeron_io::route::Route;
 use marketdata::reader::transport::{Lookup, LookupStatus};
-use std::sync::Mutex;
-
-const RESOLVERS_MAX: usize = 256;
-
-/// A process shares its resolvers, so that a lookup's result outlasts the receiver that has asked for it. Each has the
-/// fork count of its process, because its thread does not exist in a child.
-static RESOLVERS: Mutex<Vec<(u64, Resolver)>> = Mutex::new(Vec::new());
 
 /// A channel's resolver, and the result that a line uses.
 pub struct RouteLookup {
@@ -20,7 +13,7 @@ pub struct RouteLookup {
 
 impl RouteLookup {
     pub(super) fn new(channel: &str) -> Self {
-        Self { resolver: refreshed_resolver(channel), result: None }
+        Self { resolver: shared_resolver(channel), result: None }
     }
 
     pub(super) fn channel(&self) -> &str {
@@ -57,19 +50,4 @@ impl Lookup for RouteLookup {
     fn has_changed(&mut self) -> bool {
         self.resolver.has_changed(self.in_use())
     }
-}
-
-fn refreshed_resolver(channel: &str) -> Resolver {
-    // In a forked child, the lock may belong to a thread that no longer exists.
-    let Ok(mut resolvers) = RESOLVERS.try_lock() else { return Resolver::new(channel) };
-    if let Some((_, known)) = resolvers.iter().find(|(at, known)| *at == forks() && known.channel() == channel) {
-        known.refresh();
-        return known.clone();
-    }
-    if resolvers.len() == RESOLVERS_MAX {
-        resolvers.remove(0);
-    }
-    let resolver = Resolver::new(channel);
-    resolvers.push((forks(), resolver.clone()));
-    resolver
 }

@@ -196,6 +196,11 @@ impl Requester {
                 self.exchanges.push(Exchange { session: self.session, key: request.key, seq: request.seq, reply });
             }
             Err(ReadError::Client(Error::Disconnected(_))) if link.session(slot).is_closed() => {}
+            Err(ReadError::Client(error @ (Error::LogLost(_) | Error::TakenOver(_) | Error::LogonRefused(_))))
+                if link.session(slot).has_failed() =>
+            {
+                return Err(error);
+            }
             other => context.checker.report_violation(|| format!("the request of seq {} has {other:?}", request.seq)),
         }
         Ok(true)
