@@ -5,6 +5,7 @@ from typing import NamedTuple
 from seriatim._core import client as core
 from seriatim._transport.recorder_query import LinkRead
 from seriatim.config import ClientConfig
+from seriatim.schemas import StateQuery
 
 
 class NodeState(NamedTuple):
@@ -18,7 +19,10 @@ class NodeState(NamedTuple):
 
 
 def look_up_symbol(config: ClientConfig, symbol: str) -> NodeState:
-    """Ask the node for a symbol, and block until it responds. Raises NoAnswer and LogonRefused."""
+    """Ask the node for a symbol, and block until it responds. Raises NoAnswer and LogonRefused, and CodecError for a
+    text that is no symbol.
+    """
+    StateQuery(symbol=symbol).encode()
     return query_node(config, f"the symbol {symbol}", symbol)
 
 
