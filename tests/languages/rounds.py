@@ -12,9 +12,10 @@ from seriatim.auth.keys import read_key
 from seriatim.client import fetch_instruments
 from seriatim.engine import EventKind, NewOrder, Side
 from seriatim.marketdata import Receiver, UpdateKind
+from tests.waiting import TIMEOUT_S
 
 instrument, (cluster, aeron_dir, key_file, member) = int(sys.argv[1]), sys.argv[2:]
-config = ClientConfig(aeron_dir=aeron_dir, key=read_key(Path(key_file)), members=(member,), timeout_s=60)
+config = ClientConfig(aeron_dir=aeron_dir, key=read_key(Path(key_file)), members=(member,), timeout_s=TIMEOUT_S)
 counts = Counter[str]()
 structlog.configure(logger_factory=structlog.PrintLoggerFactory(sys.stderr))
 
@@ -43,7 +44,7 @@ with (
     subscribe("news", config=config) as news,
     Receiver(cluster=cluster, aeron_dir=aeron_dir) as receiver,
 ):
-    receiver.wait_until_current(60)
+    receiver.wait_until_current(TIMEOUT_S)
     for n, _ in enumerate(sys.stdin, 1):
         for cl_ord_id, side, quantity in (2 * n - 1, Side.SELL, 2), (2 * n, Side.BUY, 1):
             say_fills(client.call(NewOrder(cl_ord_id, instrument, side, quantity, 1_000 - n, account=instrument)))
@@ -56,6 +57,6 @@ with (
     while (counts["fill"], counts["message"], counts["trade"]) != (2 * n, 4 * n, n):
         time.sleep(0.001)
         receive()
-    receiver.wait_until_current(60)
+    receiver.wait_until_current(TIMEOUT_S)
     for level in receiver.levels(instrument, Side.SELL, 1_000):
         say("ask", level["price"], level["quantity"])

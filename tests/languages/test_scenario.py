@@ -55,7 +55,7 @@ class Program:
 @contextmanager
 def running(*command: object) -> Iterator[Program]:
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
-    with subprocess.Popen(list(map(str, command)), **pipes) as process, ThreadPoolExecutor(1) as pool:
+    with subprocess.Popen(list(map(str, command)), cwd=cargo.ROOT, **pipes) as process, ThreadPoolExecutor(1) as pool:
         pool.submit((program := Program(process)).read)
         try:
             yield program
@@ -68,7 +68,7 @@ def commands(tmp_path: Path) -> list[list[object]]:
     java = "java", *CHECKED, "-cp", class_path(HERE / "Rounds.java"), "Rounds"
     files = cargo.build("--example=rounds", "--lib")
     c_program = compile_program(HERE / "rounds.c", files["libseriatim_c.so"], tmp_path)
-    return [[sys.executable, HERE / "rounds.py"], [files["rounds"]], [c_program], [*java]]
+    return [[sys.executable, "-m", "tests.languages.rounds"], [files["rounds"]], [c_program], [*java]]
 
 
 def market(instrument: int) -> list[object]:
