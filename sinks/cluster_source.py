@@ -90,7 +90,7 @@ class RemoteCursor:
         listed = recorders.listed(channels, timeout_s) if self._once else self._known
         start = (last.seq if event else last.seq + 1), event, after
         return RemoteSource.following(
-            listed, "attributed events", start, timeout_s, shared=not self._once, unhurried=self._once
+            listed, "attributed events", start, timeout_s, shared=not self._once, long_timeouts=self._once
         )
 
     def _receive(self, events_max: int) -> None:

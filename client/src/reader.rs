@@ -70,9 +70,9 @@ pub struct Read {
     pub(crate) freshness: Freshness,
     pub(crate) timeout_ns: i64,
     /// True if the timeout counts only the time in which no recorder responds.
-    pub(crate) is_patient: bool,
+    pub(crate) has_no_deadline: bool,
     /// True if the first recorder should be read even if it is slow to connect.
-    pub(crate) is_unhurried: bool,
+    pub(crate) has_long_timeouts: bool,
     pub(crate) kind: Kind,
 }
 
@@ -95,14 +95,14 @@ impl Read {
     }
 
     /// Makes a read wait for as long as a recorder responds, also if that lags or has no free slot.
-    pub fn patient(self) -> Self {
-        Self { is_patient: true, ..self }
+    pub fn without_deadline(self) -> Self {
+        Self { has_no_deadline: true, ..self }
     }
 
     /// Replays a session's events `first` to `last`, with their commands.
     pub fn history(session: u32, first: u64, last: u64, timeout_ns: i64) -> Self {
         let (what, kind) = (format!("the events of session {session}"), History::new(session, first, last));
-        Self::new(what, Freshness::Recorded, timeout_ns, Kind::History(kind)).patient()
+        Self::new(what, Freshness::Recorded, timeout_ns, Kind::History(kind)).without_deadline()
     }
 
     /// Streams the log from a position on, without end. `timeout_ns` is for the first connection.
@@ -113,12 +113,12 @@ impl Read {
     }
 
     /// Gives each recorder several seconds to connect, because the caller needs them in their order.
-    pub fn unhurried(self) -> Self {
-        Self { is_unhurried: true, ..self }
+    pub fn with_long_timeouts(self) -> Self {
+        Self { has_long_timeouts: true, ..self }
     }
 
     fn new(what: String, freshness: Freshness, timeout_ns: i64, kind: Kind) -> Self {
-        Self { what, freshness, timeout_ns, is_patient: false, is_unhurried: false, kind }
+        Self { what, freshness, timeout_ns, has_no_deadline: false, has_long_timeouts: false, kind }
     }
 
     pub(crate) fn exchange(&mut self) -> Option<&mut dyn Exchange> {
@@ -144,7 +144,7 @@ impl Read {
         let End::Ended(reason, position) = end else { return Some(Err(ReadError::too_old(&self.what, channel))) };
         Some(match (&mut self.kind, reason) {
             (_, Stopping) | (Kind::Stream(_), Complete) => return None,
-            (_, TooMany) if self.is_patient => return None,
+            (_, TooMany) if self.has_no_deadline => return None,
             (Kind::Stream(stream), Gone) => Err(ReadError::truncated(stream.next_seq(), position)),
             (Kind::Stream(_), Rewound) => Err(ReadError::Rewound(position)),
             (Kind::Stream(_), _) => Err(ReadError::follower_refused(reason)),

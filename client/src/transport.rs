@@ -53,6 +53,13 @@ pub trait Transport {
     fn random(&mut self) -> u64;
     /// Does the transport's own periodic work.
     fn do_work(&mut self, now_ns: i64);
+    /// Takes note that one of several recorders has not served a read in time.
+    fn on_silent_recorder(&self, _index: usize) {}
+    /// Returns the recorder that a link asks until one has responded. The transport may know from other links that the
+    /// `preferred` one is silent.
+    fn first_recorder(&self, preferred: usize) -> usize {
+        preferred
+    }
     /// Describes a recent fault of the network that may explain a timeout.
     fn network_fault(&self) -> Option<String> {
         None

@@ -67,13 +67,16 @@ class RemoteSource:
         timeout_s: float,
         *,
         shared: bool = False,
-        unhurried: bool = False,
+        long_timeouts: bool = False,
     ) -> Self:
-        """Stream the "order" of commands, "events" or "attributed events". An `unhurried` source waits for seconds
+        """Stream the "order" of commands, "events" or "attributed events". With `long_timeouts` it waits for seconds
         before it skips one of its recorders.
         """
         return cls(
-            recorders, lambda link, at: link.READ.follow(link, content, at, timeout_s, unhurried), start, shared=shared
+            recorders,
+            lambda link, at: link.READ.follow(link, content, at, timeout_s, long_timeouts),
+            start,
+            shared=shared,
         )
 
     @classmethod

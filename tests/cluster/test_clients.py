@@ -246,7 +246,7 @@ def test_a_client_asks_the_next_recorder_if_one_is_gone_or_lags(venue: ClusterVe
 
             wait_for(has_read_two)
             assert kinds == [EventKind.FILLED, EventKind.ACCEPTED]
-        # Another list, for which this process has no preferred recorder yet.
+        # Another list, of which this process knows nothing yet.
         config = replace(config, recorders=(channel, f"{leaders_recorder}|alias=tables"))
         assert number in instruments(config)["id"]
 

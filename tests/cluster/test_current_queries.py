@@ -21,6 +21,7 @@ from seriatim.engine import Asset, Deposit, RejectReason
 from seriatim.errors import FollowRefused, NoAnswer
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.journal.storage.sync_marker import is_in_sync
+from seriatim.recorder.follow import follow
 from seriatim.schemas import FollowEnd
 from seriatim.venue.supervisor.cluster import SupervisedCluster
 from seriatim.venue.supervisor.process import SupervisedProcess
@@ -140,14 +141,15 @@ def test_a_query_follows_a_paused_leaders_successor(venue: Venue):
         assert number in fetch_instruments(venue.config)
 
 
-def test_queries_without_a_pool_wait_only_once_for_a_silent_recorder(venue: Venue):
-    def first_recorder() -> str | None:
-        """The recorder that a new link asks first."""
-        with closing(RecorderConnectionPool()) as pool:
-            return pool.link_for(venue.config).preferred_recorder()
+def test_a_process_waits_only_once_for_a_silent_recorder(venue: Venue):
+    config = replace(venue.config, recorders=tuple(f"{each}|alias=silent" for each in venue.config.recorders))
 
-    fetch_instruments(venue.config)
+    def first_recorder() -> str:
+        """The recorder that serves a new link."""
+        with follow(channel=config.recorders, aeron_dir=config.aeron_dir, key=config.key, timeout_s=TIMEOUT_S) as it:
+            return it._source.channel
+
     silent = first_recorder()
-    with suspended(venue.recorders[venue.config.recorders.index(silent)]):
-        fetch_instruments(venue.config)
+    with suspended(venue.recorders[config.recorders.index(silent)]):
         assert first_recorder() != silent
+    assert first_recorder() != silent

@@ -126,8 +126,8 @@ fn record_read(error: &ReadError) -> SeriatimStatus {
     let (status, reason, first) = match *error {
         ReadError::Rejected(reason) => (SeriatimStatus::MessageRejected, reason.into(), 0),
         ReadError::NoRecorder(_) => (SeriatimStatus::NoRecorder, 0, 0),
-        ReadError::Refused(reason, _) => (SeriatimStatus::ReadRefused, reason.into(), 0),
-        ReadError::Gone(oldest, _) => (SeriatimStatus::PositionGone, 0, oldest),
+        ReadError::Refused { reason, .. } => (SeriatimStatus::ReadRefused, reason.into(), 0),
+        ReadError::Gone { oldest, .. } => (SeriatimStatus::PositionGone, 0, oldest),
         ReadError::Rewound(seq) => (SeriatimStatus::LogRewound, 0, seq),
         _ => (SeriatimStatus::System, 0, 0),
     };

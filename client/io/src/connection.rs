@@ -1,22 +1,22 @@
 //! A connection as two Aeron streams: an exclusive publication for requests, and a subscription for responses.
 
-use crate::aeron_client::{AeronClient, last_error};
+use crate::aeron_client::AeronClient;
+use crate::stream_pair::{RequestChannels, StreamPair};
 use crate::transport::{Driver, Server};
-use aeron_io::flow;
 use aeron_io::route::{Route, parameter};
 use aeron_io::sys::*;
 use aeron_tls::settings::Authorities;
 use aeron_tls::tunnel::Tunnel;
 use client::transport::{Connection, Status, Traffic};
+use marketdata::reader::transport::Refusal;
 use sequencer::client::FrameOutput;
 use sequencer::log::frame::CommandFields;
 use sequencer::node::responses::FlushState;
 use sequencer_io::outbox::{Outbox, SharedTunnel};
 use std::any::Any;
 use std::cell::RefCell;
-use std::ffi::{CStr, CString, c_int, c_void};
+use std::ffi::{c_int, c_void};
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
-use std::ptr::null_mut;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
@@ -25,7 +25,6 @@ const TERM_BYTES: usize = 1 << 20;
 const FRAGMENTS_PER_POLL: usize = 64;
 /// Unsent bytes after which a server that does not read counts as lost.
 const BACKLOG_BYTES_MAX: usize = 64 * 1024 * 1024;
-const URI_BYTES_MAX: usize = 4_096;
 /// Time after which a request stream that has lost its subscriber is replaced. A rejection's reason arrives earlier.
 const REOPEN_DELAY: Duration = Duration::from_secs(1);
 
@@ -42,18 +41,11 @@ pub struct AeronConnection {
     failure: Option<String>,
 }
 
-/// A connection's Aeron resources. An `adding_*` pointer is a pending registration; null once the driver has responded.
+/// A connection's Aeron resources.
 struct Streams {
-    client: Rc<AeronClient>,
-    adding_subscription: *mut aeron_async_add_subscription_t,
-    subscription: *mut aeron_subscription_t,
-    adding_publication: *mut aeron_async_add_exclusive_publication_t,
-    publication: *mut aeron_exclusive_publication_t,
-    assembler: *mut aeron_controlled_fragment_assembler_t,
-    /// Points to the [`Poll`] in progress. The assembler passes this box's address to [`on_message`].
-    poll: Box<*mut c_void>,
-    /// Set once both streams exist.
+    /// Set once both streams exist. It is dropped before them.
     outbox: Option<Outbox>,
+    pair: StreamPair,
     /// Set if the connection is encrypted. The tunnel is created with the outbox.
     authorities: Option<Authorities>,
     tunnel: Option<SharedTunnel>,
@@ -99,19 +91,10 @@ impl AeronConnection {
             None => return Ok(Status::Unconnected),
             Some(route) => route,
         };
-        // SAFETY: the client is open.
-        let shares_sockets = unsafe { flow::driver_shares_sockets(client.raw) };
-        let (requests, responses, is_one_flow) = match (&route, egress.clone()) {
-            (Ok(route), None) if route.can_share_socket && shares_sockets => {
-                (route.channel.as_str(), flow::on_same_flow(&route.responses), true)
-            }
-            (Ok(route), egress) => (route.channel.as_str(), egress.unwrap_or_else(|| route.responses.clone()), false),
-            // The driver may have another name service, as in another container.
-            (Err(_), Some(egress)) => (resolver.channel(), egress, false),
-            (Err(error), None) => return Err(error.clone()),
-        };
-        let mut streams = Streams::subscribe(client, &responses, self.response_stream)?;
-        streams.publish(requests, self.stream_id, is_one_flow)?;
+        let found = route.as_ref().map_err(String::clone);
+        let channels = RequestChannels::choose(&client, resolver.channel(), found, egress.as_deref())?;
+        let mut streams =
+            Streams::add(client, &channels, self.stream_id, self.response_stream).map_err(|refusal| refusal.reason)?;
         streams.authorities = self.driver.authorities.borrow().clone().filter(|_| server.uses_udp());
         streams.route = route.ok();
         self.streams = Some(streams);
@@ -139,68 +122,23 @@ impl AeronConnection {
     }
 }
 
-fn c_channel(channel: &str) -> Result<CString, String> {
-    let valid = CString::new(channel).ok().filter(|_| channel.len() < URI_BYTES_MAX);
-    valid.ok_or_else(|| format!("{channel:?} is not an Aeron channel"))
-}
-
 impl Streams {
-    /// Begins to add the subscription.
-    fn subscribe(client: Rc<AeronClient>, responses: &str, response_stream: i32) -> Result<Self, String> {
-        let (responses, raw) = (c_channel(responses)?, client.raw);
-        let mut streams = Self {
-            client,
-            adding_subscription: null_mut(),
-            subscription: null_mut(),
-            adding_publication: null_mut(),
-            publication: null_mut(),
-            assembler: null_mut(),
-            poll: Box::new(null_mut()),
-            outbox: None,
-            authorities: None,
-            tunnel: None,
-            response_channel: String::new(),
-            ids: (0, 0, 0),
-            received_bytes: 0,
-            route: None,
-            sending_at: None,
-        };
-        let Self { adding_subscription, assembler, poll, .. } = &mut streams;
-        let (none, poll) = (null_mut(), (&raw mut **poll).cast());
-        // SAFETY: the client is open, Aeron copies the channel, and `drop` deletes the assembler before the box.
-        let is_adding = unsafe {
-            aeron_controlled_fragment_assembler_create(assembler, on_message, poll) >= 0
-                && aeron_async_add_subscription(
-                    adding_subscription,
-                    raw,
-                    responses.as_ptr(),
-                    response_stream,
-                    None,
-                    none,
-                    None,
-                    none,
-                ) >= 0
-        };
-        if is_adding { Ok(streams) } else { Err(last_error()) }
-    }
-
-    /// Begins to add the publication, directly after [`Self::subscribe`]. The driver executes both commands in order.
-    fn publish(&mut self, requests: &str, stream_id: i32, is_one_flow: bool) -> Result<(), String> {
+    /// Begins to add both streams.
+    fn add(
+        client: Rc<AeronClient>,
+        &RequestChannels { requests, ref responses, is_one_flow }: &RequestChannels,
+        stream_id: i32,
+        response_stream: i32,
+    ) -> Result<Self, Refusal> {
         let stream_id = parameter(requests, "stream-id").and_then(|id| id.parse().ok()).unwrap_or(stream_id);
-        let mut channel = match parameter(requests, "term-length") {
+        let channel = match parameter(requests, "term-length") {
             Some(_) => requests.to_owned(),
             None => format!("{requests}{}term-length={TERM_BYTES}", if requests.contains('?') { '|' } else { '?' }),
         };
-        if is_one_flow {
-            // SAFETY: the registration has not been polled, so it is allocated.
-            let subscription_id = unsafe { aeron_async_add_subscription_get_registration_id(self.adding_subscription) };
-            channel = flow::from_socket_of(&channel, subscription_id);
-        }
-        let (adding, channel) = (&raw mut self.adding_publication, c_channel(&channel)?);
-        // SAFETY: the client is open, and Aeron copies the channel.
-        let result =
-            unsafe { aeron_async_add_exclusive_publication(adding, self.client.raw, channel.as_ptr(), stream_id) };
-        if result >= 0 { Ok(()) } else { Err(last_error()) }
+        let mut pair = StreamPair::subscribe(client, responses, response_stream, on_message)?;
+        pair.publish(&channel, stream_id, is_one_flow)?;
+        let (outbox, authorities, tunnel, response_channel, ids, route, sending_at) = Default::default();
+        Ok(Self { outbox, pair, authorities, tunnel, response_channel, ids, received_bytes: 0, route, sending_at })
     }
 
     fn has_old_authorities(&self, driver: &Driver) -> bool {
@@ -210,47 +148,17 @@ impl Streams {
     /// Collects the driver's responses, and creates the outbox once both streams exist.
     #[cold]
     fn complete(&mut self, response_stream: i32) -> Result<(), String> {
-        /// Interprets the result of a poll, which frees the registration unless the result is 0.
-        fn is_added<T>(adding: &mut *mut T, poll: impl FnOnce(*mut T) -> c_int) -> Result<bool, String> {
-            let result = if adding.is_null() { 1 } else { poll(*adding) };
-            if result != 0 {
-                *adding = null_mut();
-            }
-            if result < 0 { Err(last_error()) } else { Ok(result > 0) }
-        }
-        let Self { adding_subscription, subscription, adding_publication, publication, .. } = self;
-        let mut uri = [0_u8; URI_BYTES_MAX];
-        // SAFETY: the client is open, and each resource is used only after it was added. All-zero bytes are valid
-        // constants.
-        unsafe {
-            if !is_added(adding_subscription, |adding| aeron_async_add_subscription_poll(subscription, adding))?
-                || !is_added(adding_publication, |adding| {
-                    aeron_async_add_exclusive_publication_poll(publication, adding)
-                })?
-            {
-                return Ok(());
-            }
-            match aeron_subscription_try_resolve_channel_endpoint_port(
-                *subscription,
-                uri.as_mut_ptr().cast(),
-                uri.len(),
-            ) {
-                ..0 => return Err(last_error()),
-                0 => return Ok(()),
-                _ => {}
-            }
-            let mut constants: aeron_publication_constants_t = std::mem::zeroed();
-            aeron_exclusive_publication_constants(*publication, &raw mut constants);
-            self.ids = (constants.registration_id, constants.session_id, constants.stream_id);
-        }
-        self.response_channel = CStr::from_bytes_until_nul(&uri).unwrap_or_default().to_string_lossy().into();
+        let completed = self.pair.complete_requests().map_err(|refusal| refusal.reason)?;
+        let Some((constants, response_channel)) = completed else { return Ok(()) };
+        self.ids = (constants.registration_id, constants.session_id, constants.stream_id);
+        self.response_channel = response_channel;
         if let Some(authorities) = &self.authorities {
             let tunnel = Tunnel::connect(authorities, &self.response_channel, response_stream);
             self.tunnel = Some(SharedTunnel::new(tunnel.map_err(|error| error.to_string())?.into()));
         }
-        let (tunnel, sender) = (self.tunnel.clone(), self.client.sender.clone());
+        let (tunnel, sender) = (self.tunnel.clone(), self.pair.client.sender.clone());
         // SAFETY: `self` keeps the client and the publication open.
-        let outbox = unsafe { Outbox::new(self.client.raw, self.publication, tunnel, sender) };
+        let outbox = unsafe { Outbox::new(self.pair.client.raw, self.pair.publication, tunnel, sender) };
         self.outbox.insert(outbox).expect_new_receivers();
         Ok(())
     }
@@ -265,14 +173,14 @@ impl Streams {
         {
             return Err(error.to_string());
         }
-        if let Some(reason) = self.client.take_rejection(self.ids.0) {
+        if let Some(reason) = self.pair.client.take_rejection(self.ids.0) {
             return Err(reason);
         }
         // SAFETY: with an outbox, both streams exist.
         let is_connected = unsafe {
             (
-                aeron_exclusive_publication_is_connected(self.publication),
-                aeron_subscription_is_connected(self.subscription),
+                aeron_exclusive_publication_is_connected(self.pair.publication),
+                aeron_subscription_is_connected(self.pair.subscription),
             )
         };
         Ok(match is_connected {
@@ -280,27 +188,6 @@ impl Streams {
             (true, false) => Status::Sending,
             (false, _) => Status::Unconnected,
         })
-    }
-}
-
-impl Drop for Streams {
-    fn drop(&mut self) {
-        // SAFETY: the closing functions accept null. A closed client frees its resources when it is dropped.
-        unsafe {
-            if !self.client.is_closed() {
-                if !self.adding_subscription.is_null() {
-                    aeron_async_add_subscription_cancel(self.client.raw, self.adding_subscription);
-                }
-                if !self.adding_publication.is_null() {
-                    aeron_async_add_exclusive_publication_cancel(self.client.raw, self.adding_publication);
-                }
-                aeron_exclusive_publication_close(self.publication, None, null_mut());
-                aeron_subscription_close(self.subscription, None, null_mut());
-            }
-            if !self.assembler.is_null() {
-                aeron_controlled_fragment_assembler_delete(self.assembler);
-            }
-        }
     }
 }
 
@@ -325,7 +212,7 @@ impl Connection for AeronConnection {
     fn status(&mut self) -> Status {
         let status = match (&self.failure, &mut self.streams) {
             (Some(failure), _) => return Status::Failed(failure.clone()),
-            (_, Some(streams)) if streams.client.is_closed() => {
+            (_, Some(streams)) if streams.pair.client.is_closed() => {
                 self.streams.take_if(|streams| streams.received_bytes == 0); // start over with the next driver
                 Ok(Status::Unavailable("the media driver is gone".into()))
             }
@@ -381,12 +268,8 @@ impl Connection for AeronConnection {
             tunnel.borrow_mut().receive(bytes, &mut counting).unwrap_or(true) // the status reports the error
         };
         let mut poll = Poll { handle_message: &mut on_bytes, bytes: 0, panic: None };
-        *streams.poll = (&raw mut poll).cast();
-        // SAFETY: the subscription exists, and `poll`, which the handler reaches through the box, outlives the call.
-        let count = unsafe {
-            let (handler, assembler) = (aeron_controlled_fragment_assembler_handler, streams.assembler.cast());
-            aeron_subscription_controlled_poll(streams.subscription, handler, assembler, FRAGMENTS_PER_POLL)
-        };
+        // SAFETY: with an outbox the subscription exists, and `on_message` expects a `Poll`.
+        let count = unsafe { streams.pair.poll(&mut poll, FRAGMENTS_PER_POLL) };
         if let Some(panic) = poll.panic {
             resume_unwind(panic);
         }
@@ -405,8 +288,11 @@ impl Connection for AeronConnection {
         let (_, session_id, stream_id) = streams.ids;
         let is_own = |session, stream| stream == self.response_stream || (session, stream) == (session_id, stream_id);
         // SAFETY: with an outbox, the publication exists.
-        let sent_bytes = unsafe { aeron_exclusive_publication_position(streams.publication) }.max(0) as u64;
-        Traffic { retransmissions: streams.client.retransmissions(&is_own), bytes: sent_bytes + streams.received_bytes }
+        let sent_bytes = unsafe { aeron_exclusive_publication_position(streams.pair.publication) }.max(0) as u64;
+        Traffic {
+            retransmissions: streams.pair.client.retransmissions(&is_own),
+            bytes: sent_bytes + streams.received_bytes,
+        }
     }
 }
 

@@ -7,6 +7,8 @@ pub mod connection;
 pub mod feed;
 pub mod resolvers;
 pub mod shared;
+mod silent_recorders;
+mod stream_pair;
 pub mod transport;
 
 pub use aeron_client::last_error;

@@ -3,6 +3,8 @@
 use crate::aeron_client::AeronClient;
 use crate::connection::AeronConnection;
 use crate::resolvers::shared_resolver;
+use crate::silent_recorders;
+use crate::stream_pair::response_stream_id;
 use aeron_io::invoker::SocketParker;
 use aeron_io::resolver::Resolver;
 use aeron_io::wakeup_fd::WakeupFd;
@@ -21,8 +23,6 @@ use std::time::Duration;
 const INGRESS_STREAM: i32 = 101;
 const RECORDER_STREAM: i32 = 102;
 const IPC: &str = "aeron:ipc";
-/// The lowest id of a response stream. Ids are random, and must not collide with those of the servers' streams.
-const RESPONSE_STREAM_MIN: i32 = 1_000;
 /// Interval at which the driver is checked while a connection is being opened.
 const DRIVER_CHECK_NS: i64 = 100 * MS_NS;
 
@@ -205,8 +205,19 @@ impl Transport for AeronTransport {
             Endpoint::FallbackNode => (None, INGRESS_STREAM),
             Endpoint::FallbackRecorder => (None, RECORDER_STREAM),
         };
-        let response_stream = RESPONSE_STREAM_MIN + (self.random() % (i32::MAX - RESPONSE_STREAM_MIN) as u64) as i32;
+        let response_stream = response_stream_id(self.random());
         AeronConnection::new(Rc::clone(&self.driver), server, stream_id, response_stream)
+    }
+
+    fn on_silent_recorder(&self, index: usize) {
+        silent_recorders::insert(self.recorders[index].resolver.channel());
+    }
+
+    /// Returns the next one that has not failed recently, or else the one whose failure is oldest.
+    fn first_recorder(&self, preferred: usize) -> usize {
+        let indexes = (0..self.recorders.len()).map(|offset| (preferred + offset) % self.recorders.len());
+        let failed_at = |index: &usize| silent_recorders::failed_at(self.recorders[*index].resolver.channel());
+        indexes.min_by_key(failed_at).unwrap_or(preferred)
     }
 
     fn network_fault(&self) -> Option<String> {

@@ -75,7 +75,7 @@ impl Subscription {
                 Content::Messages(Subscriber { selection: Some(selection.clone()), with_events: false, from_time_ns });
             let read = RunningRead::start(&link, Read::stream(content, position, timeout_ns))?;
             match read.output() {
-                Err(ReadError::Gone(oldest, _)) if start == Start::Beginning && oldest > position.next_seq => {
+                Err(ReadError::Gone { oldest, .. }) if start == Start::Beginning && oldest > position.next_seq => {
                     position.next_seq = oldest;
                 }
                 opened => break opened.map(|_| read)?,

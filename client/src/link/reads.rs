@@ -278,15 +278,10 @@ impl<T: Transport> Link<T> {
         Some(stream.status(fetch.map(|it| it.channel.clone()).unwrap_or_default(), fetch.is_some_and(Fetch::is_served)))
     }
 
-    /// Asks the recorder on `channel` first, from now on or from the time that a member names it.
+    /// Asks the recorder on `channel` first, from now on or from the time that a member names it, until it fails.
+    /// Repeating the last call has no effect.
     pub fn prefer_recorder(&mut self, channel: &str) {
-        self.recorders.hint = Some(channel.into());
-        self.recorders.follow_hint(&self.config);
-    }
-
-    /// Returns the channel of the recorder that the next read asks first.
-    pub fn preferred_recorder(&self) -> Option<&str> {
-        self.config.recorder_channels.get(self.recorders.preferred).map(String::as_str)
+        self.recorders.set_hint(channel, &self.config);
     }
 
     /// Takes one step of every running read.
@@ -328,7 +323,9 @@ impl<T: Transport> Link<T> {
                     reads.barriers.insert(correlation_id, symbol.unwrap_or_default());
                     Stage::Barrier(correlation_id)
                 }
-                _ => Stage::Fetching(Box::new(Fetch::new(recorders, now_ns).unhurried(entry.read.is_unhurried))),
+                _ => Stage::Fetching(Box::new(
+                    Fetch::new(recorders, now_ns).with_long_timeouts(entry.read.has_long_timeouts),
+                )),
             };
         }
         if let Stage::Barrier(correlation_id) = entry.stage {

@@ -129,7 +129,11 @@ impl<T: Transport> Link<T> {
                 (reads.new_id(), |slot: Slot| sessions.all[slot].as_ref().map_or(0, |it| it.claim.session));
             let Some((variant, tickets)) = reads.replies.begin_lookup(id, session_of, config) else { return };
             let what = "a reply that may have been missed".into();
-            reads.insert(id, Read::query(what, vec![variant], Freshness::Node, config.timeout_ns).patient(), now_ns);
+            reads.insert(
+                id,
+                Read::query(what, vec![variant], Freshness::Node, config.timeout_ns).without_deadline(),
+                now_ns,
+            );
             reads.lookups.push((id, tickets));
         }
     }
@@ -138,7 +142,7 @@ impl<T: Transport> Link<T> {
         let Some(next_seq) = self.reads.replies.begin_stream(slot) else { return };
         let content = Content::Messages(Subscriber { selection: Some(self.replies_to(slot)), ..Subscriber::default() });
         let (id, start) = (self.reads.new_id(), Position { next_seq, ..Position::default() });
-        self.reads.insert(id, Read::stream(content, start, self.config.timeout_ns).patient(), now_ns);
+        self.reads.insert(id, Read::stream(content, start, self.config.timeout_ns).without_deadline(), now_ns);
         let requester = self.reads.replies.requesters.get_mut(&slot).expect("a period has a requester");
         requester.stream.replace(id).inspect(|earlier| self.reads.remove(*earlier));
         self.reads.has_reply_streams = true;
@@ -182,7 +186,7 @@ impl<T: Transport> Link<T> {
     fn on_failed_lookup(&mut self, id: ReadId, slot: Slot, error: &ReadError) {
         let replies = &mut self.reads.replies;
         match (error, replies.requesters.get_mut(&slot)) {
-            (ReadError::Refused(FollowEnd::UnsupportedVersion, _), Some(requester)) => {
+            (ReadError::Refused { reason: FollowEnd::UnsupportedVersion, .. }, Some(requester)) => {
                 requester.needs_stream = true;
                 replies.end_period(slot);
             }

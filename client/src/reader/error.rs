@@ -14,10 +14,20 @@ pub enum ReadError {
     Client(Error),
     /// No recorder is known, or none responds.
     NoRecorder(String),
-    /// A recorder has refused the read for this reason.
-    Refused(FollowEnd, String),
-    /// The position was truncated. The log begins with this seq, or event of a session; 0 if that is unknown.
-    Gone(u64, String),
+    /// A recorder has refused the read.
+    Refused {
+        /// The recorder's reason.
+        reason: FollowEnd,
+        /// The cause and the remedy.
+        message: String,
+    },
+    /// The position was truncated.
+    Gone {
+        /// The seq, or the event of a session, with which the log begins; 0 if that is unknown.
+        oldest: u64,
+        /// The cause and the remedy.
+        message: String,
+    },
     /// This seq and all later ones that were read are lost, by a restore or the crash of a `relaxed` node.
     Rewound(u64),
     /// The venue has rejected a request, so nobody receives it.
@@ -27,11 +37,11 @@ pub enum ReadError {
 impl ReadError {
     pub(crate) fn too_old(what: &str, channel: &str) -> Self {
         let text = format!("the recorder on {channel} is too old to serve {what}; upgrade it");
-        Self::Refused(FollowEnd::UnsupportedVersion, text)
+        Self::Refused { reason: FollowEnd::UnsupportedVersion, message: text }
     }
 
     pub(crate) fn query_refused(what: &str, reason: FollowEnd) -> Self {
-        Self::Refused(reason, format!("a recorder refused to serve {what}: {}", snake_case(reason)))
+        Self::Refused { reason, message: format!("a recorder refused to serve {what}: {}", snake_case(reason)) }
     }
 
     pub(crate) fn truncated(seq: u64, first_seq: u64) -> Self {
@@ -39,7 +49,7 @@ impl ReadError {
             0 => "the recorder has no position to resume from".into(),
             _ => format!("seq {seq} was truncated; the log begins with seq {first_seq}: follow from there"),
         };
-        Self::Gone(first_seq, text)
+        Self::Gone { oldest: first_seq, message: text }
     }
 
     pub(crate) fn follower_refused(reason: FollowEnd) -> Self {
@@ -61,7 +71,7 @@ impl ReadError {
             }
             _ => "the recorder uses another protocol version; install the same release on both sides",
         };
-        Self::Refused(reason, text.into())
+        Self::Refused { reason, message: text.into() }
     }
 
     /// Appends a fault of the network to the message of a timeout.
@@ -96,7 +106,9 @@ impl fmt::Display for ReadError {
     fn fmt(&self, f: &mut fmt::Formatter) -> fmt::Result {
         match self {
             Self::Client(error) => error.fmt(f),
-            Self::NoRecorder(text) | Self::Refused(_, text) | Self::Gone(_, text) => f.write_str(text),
+            Self::NoRecorder(text) | Self::Refused { message: text, .. } | Self::Gone { message: text, .. } => {
+                f.write_str(text)
+            }
             Self::Rewound(seq) => write!(
                 f,
                 "seq {seq} and all later ones were lost in a restore or a crash of a `relaxed` node. Discard what you \

@@ -77,8 +77,12 @@ pub trait Exchange {
 pub struct Recorders<C> {
     /// The index of the recorder to ask first.
     pub preferred: usize,
-    /// The channel to prefer as soon as it is known, until a recorder responds.
-    pub hint: Option<String>,
+    /// The channel that the program has last asked to prefer.
+    hint: String,
+    /// True from a new hint until a recorder responds. Its channel may become known later.
+    follows_hint: bool,
+    /// True once a recorder has sent data.
+    has_responded: bool,
     /// True while the link uses its fallback.
     pub is_on_fallback: bool,
     /// Counts the changes to the list of recorders.
@@ -96,7 +100,8 @@ struct IdleConnection<C> {
 
 impl<C> Default for Recorders<C> {
     fn default() -> Self {
-        Self { preferred: 0, hint: None, is_on_fallback: false, list: 0, idle: Vec::new() }
+        let (hint, follows_hint, has_responded, is_on_fallback, idle) = Default::default();
+        Self { preferred: 0, hint, follows_hint, has_responded, is_on_fallback, list: 0, idle }
     }
 }
 
@@ -112,9 +117,17 @@ impl<C: Connection> Recorders<C> {
         self.idle.clear();
     }
 
+    /// Sets the channel to prefer. Repeating it has no effect, so that a recorder that has failed is not asked again.
+    pub fn set_hint(&mut self, channel: &str, config: &Config) {
+        if self.hint != channel {
+            (self.hint, self.follows_hint) = (channel.into(), true);
+            self.follow_hint(config);
+        }
+    }
+
     /// Prefers the hinted recorder, if it is listed.
     pub fn follow_hint(&mut self, config: &Config) {
-        let index = config.recorder_channels.iter().position(|channel| Some(channel) == self.hint.as_ref());
+        let index = config.recorder_channels.iter().position(|channel| self.follows_hint && *channel == self.hint);
         self.preferred = index.unwrap_or(self.preferred);
     }
 
@@ -228,9 +241,9 @@ impl<C: Connection> Fetch<C> {
         }
     }
 
-    /// Begins with the longest timeouts, if `is_unhurried`.
-    pub fn unhurried(mut self, is_unhurried: bool) -> Self {
-        self.failures.timeouts = if is_unhurried { u16::MAX.into() } else { 0 };
+    /// Begins with the longest timeouts, if `is_wanted`.
+    pub fn with_long_timeouts(mut self, is_wanted: bool) -> Self {
+        self.failures.timeouts = if is_wanted { u16::MAX.into() } else { 0 };
         self
     }
 
@@ -363,6 +376,11 @@ impl<C: Connection> Fetch<C> {
         Context { transport, recorders, config, now_ns }: &mut Context<impl Transport<Connection = C>>,
     ) {
         let (is_on_fallback, slow) = (recorders.is_on_fallback, self.failures.slow);
+        // A fetch with long timeouts needs the recorders in their order.
+        let is_first = self.attempt.is_none() && (self.failures.attempts, self.failures.timeouts) == (0, 0);
+        if is_first && !recorders.has_responded && !is_on_fallback {
+            self.recorder = transport.first_recorder(self.recorder);
+        }
         let endpoint = if is_on_fallback { Endpoint::FallbackRecorder } else { Endpoint::Recorder(self.recorder) };
         let is_slow = |other| matches!(other, Endpoint::Recorder(index) if !is_on_fallback && slow.contains(index));
         let idle = match &self.attempt {
@@ -426,7 +444,8 @@ impl<C: Connection> Fetch<C> {
             true
         });
         if has_data {
-            (self.waiting_since_ns, recorders.preferred, recorders.hint) = (now_ns, self.recorder, None);
+            (self.waiting_since_ns, recorders.preferred) = (now_ns, self.recorder);
+            (recorders.follows_hint, recorders.has_responded) = (false, true);
             if exchange.stream_silence_ns().is_some() {
                 self.failures = Failures::default();
             }
@@ -490,17 +509,17 @@ impl<C: Connection> Fetch<C> {
             if !is_challenged {
                 self.failures.unreachable.insert(self.recorder);
             }
-            self.leave(format!("cannot reach a recorder on {}: {reason}", self.channel), context);
+            self.leave_silent(format!("cannot reach a recorder on {}: {reason}", self.channel), context);
         } else if (*is_requested || *awaits_end) && silent_ns > silence_max_ns {
             self.has_lagged |= !is_reused;
-            self.leave(format!("the recorder on {} is silent", self.channel), context);
+            self.leave_silent(format!("the recorder on {} is silent", self.channel), context);
         } else if is_overdue && *is_requested {
             self.failures.timeouts += 1;
             self.leave_lagging(context);
         } else if is_overdue {
             self.failures.timeouts += 1;
             self.failures.slow.insert(self.recorder);
-            self.leave(self.problem(), context);
+            self.leave_silent(self.problem(), context);
         } else if count == 1 && !is_subscribed {
             self.waiting_since_ns = now_ns;
         }
@@ -508,7 +527,15 @@ impl<C: Connection> Fetch<C> {
 
     fn leave_lagging(&mut self, context: &Context<impl Transport<Connection = C>>) {
         self.has_lagged = true;
-        self.leave(format!("the recorder on {} is not making progress", self.channel), context);
+        self.leave_silent(format!("the recorder on {} is not making progress", self.channel), context);
+    }
+
+    /// Leaves a recorder that other links should not ask first.
+    fn leave_silent(&mut self, reason: String, context: &Context<impl Transport<Connection = C>>) {
+        if context.recorders.count(context.config) > 1 {
+            context.transport.on_silent_recorder(self.recorder);
+        }
+        self.leave(reason, context);
     }
 
     /// Closes the connection, and chooses the next recorder.

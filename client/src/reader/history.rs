@@ -90,7 +90,10 @@ impl History {
 
     pub fn gone_error(&self, oldest: u64) -> ReadError {
         let (event, session) = (self.remaining.first, self.session);
-        ReadError::Gone(oldest, format!("event {event} of session {session} is gone; the oldest is {oldest}"))
+        ReadError::Gone {
+            oldest,
+            message: format!("event {event} of session {session} is gone; the oldest is {oldest}"),
+        }
     }
 
     pub fn has_output(&self) -> bool {

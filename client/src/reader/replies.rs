@@ -256,7 +256,10 @@ impl Replies {
         let Some(reply) = found else { return self.cover(id) };
         let gone = || {
             let seq = reply.reply_to;
-            ReadError::Gone(0, format!("the request of seq {seq} was truncated, perhaps with its reply; use a new key"))
+            ReadError::Gone {
+                oldest: 0,
+                message: format!("the request of seq {seq} was truncated, perhaps with its reply; use a new key"),
+            }
         };
         self.end(id, message_of(reply).map(Message::into_owned).ok_or_else(gone));
     }

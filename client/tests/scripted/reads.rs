@@ -205,7 +205,7 @@ fn a_recorder_that_is_too_old_is_refused_once_the_others_have_been_asked() {
         assert_eq!(requests(&script.accept_as(endpoint, 7), FUNDS), []);
         script.run(260);
     }
-    assert!(matches!(script.output(id), Err(ReadError::Refused(FollowEnd::UnsupportedVersion, _))));
+    assert!(matches!(script.output(id), Err(ReadError::Refused { reason: FollowEnd::UnsupportedVersion, .. })));
 }
 
 #[test]
@@ -276,7 +276,7 @@ fn a_history_continues_at_the_next_recorder_and_refuses_other_rows() {
     assert_eq!(last_request(&second)[16..24], 5_u64.to_le_bytes());
     send(&second, [events(5, 8)]);
     assert!(matches!(script.output(id), Ok(Some(Output::SessionEvents(batch))) if batch.epoch == 3));
-    assert!(matches!(script.output(id), Err(ReadError::Refused(FollowEnd::UnsupportedVersion, _))));
+    assert!(matches!(script.output(id), Err(ReadError::Refused { reason: FollowEnd::UnsupportedVersion, .. })));
 }
 
 #[test]

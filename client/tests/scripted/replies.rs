@@ -107,7 +107,7 @@ fn after_a_reconnect_the_waiting_requests_share_one_lookup_and_then_wait_for_the
     it.script.run(1);
     assert_eq!((it.times_asked(), it.serve_lookup(&[reply(9, 6), reply(0, 7)])), (1, 3));
     assert_eq!([ids[0], ids[1]].map(|id| it.reply_seq(id)), [None, Some(9)]);
-    assert!(matches!(it.script.output(ids[2]), Err(ReadError::Gone(..))));
+    assert!(matches!(it.script.output(ids[2]), Err(ReadError::Gone { .. })));
     it.forward(reply(101, 5));
     assert_eq!(it.reply_seq(ids[0]), Some(101));
 }

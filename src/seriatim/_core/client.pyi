@@ -14,11 +14,11 @@ __all__ = [
     "Request",
     "Session",
     "WokenReads",
+    "acknowledged",
     "encode_order",
     "load_link",
     "load_messages",
     "load_session",
-    "message_rejected",
 ]
 
 _T_co = TypeVar("_T_co", covariant=True)
@@ -62,7 +62,7 @@ class Read(Generic[_T_co]):
         forms: Sequence[tuple[int, bytes, int, bytes]],
         freshness: str,
         timeout_s: float,
-        is_patient: bool,
+        has_no_deadline: bool,
     ) -> Read[tuple[int, bytes, bytearray]]:
         """A form is the oldest schema version that knows a request, the request, its proof's offset and its trailer.
         The output is the index of the form that was sent, the last header and the payload.
@@ -74,7 +74,7 @@ class Read(Generic[_T_co]):
         """The outputs are epochs with their rows and commands, and then True."""
     @staticmethod
     def follow(
-        link: Link, content: str, start: Position, timeout_s: float, is_unhurried: bool
+        link: Link, content: str, start: Position, timeout_s: float, has_long_timeouts: bool
     ) -> Read[StreamOutput]: ...
     @staticmethod
     def subscribe(
@@ -221,15 +221,16 @@ class Link:
     def wake(self, read: Read[Any]) -> None:
         """End a read's wait, and make the descriptor readable."""
     def prefer_recorder(self, channel: str) -> None: ...
-    def preferred_recorder(self) -> str | None: ...
     def fileno(self) -> int: ...
     def clear(self) -> None:
         """Reset the readiness of `fileno()`."""
     def arm(self, requests: list[Request]) -> bool:
         """Make the descriptor readable when something arrives or a request times out. Check them once more."""
 
-def message_rejected(reason: int) -> Exception:
-    """The CommandRejected of a message, with the remedy."""
+def acknowledged(response: bytes) -> tuple[int, bool]:
+    """Read the events of a message's `call`. Returns its seq, and False if an earlier command may have published it.
+    Raises CommandRejected or NoAnswer.
+    """
 
 def encode_order(order: object, key: object, key_life_s: object, next_in: object) -> bytes | None:
     """Encode a `NewOrder` as `Session.command` does. Returns None if the order needs the Python encoder."""

@@ -12,12 +12,6 @@ from seriatim.config import ClientConfig
 
 LINKS_MAX = 4
 """The number of different settings for which a pool keeps a link. Each change of the key or the members makes one."""
-VENUES_MAX = 64
-
-_last_recorders: dict[tuple[object, ...], str | None] = {}
-"""The recorder that has last responded, by venue and by its leader's recorder. A new link asks that one first, so that
-a series of queries without a pool waits only once for a dead recorder.
-"""
 
 
 class LinkSource(Protocol):
@@ -35,7 +29,6 @@ class RecorderConnectionPool:
 
     def __init__(self) -> None:
         self._links: dict[LinkSettings, core.Link] = {}
-        self._leaders_recorders: dict[core.Link, str | None] = {}
         self._lock = threading.Lock()
 
     def link_for(self, config: ClientConfig) -> core.Link:
@@ -44,13 +37,10 @@ class RecorderConnectionPool:
         with self._lock:
             if (link := self._links.pop(settings, None)) is None or link.is_forked:
                 link = open_reader_link(settings)
-                self._leaders_recorders[link] = recorder
-                link.prefer_recorder(_last_recorders.get(_venue(settings, recorder)) or recorder or "")
             self._links[settings] = link
             if len(self._links) > LINKS_MAX:  # the oldest is closed with its last query
-                self._leaders_recorders.pop(self._links.pop(next(iter(self._links))), None)
-            if recorder is not None and self._leaders_recorders.get(link) != recorder:
-                self._leaders_recorders[link] = recorder
+                del self._links[next(iter(self._links))]
+            if recorder is not None:
                 link.prefer_recorder(recorder)
         return link
 
@@ -67,14 +57,7 @@ class RecorderConnectionPool:
     def close(self) -> None:
         """Close the links, and end their queries. The pool stays usable."""
         with self._lock:
-            links, recorders, self._links, self._leaders_recorders = self._links, self._leaders_recorders, {}, {}
-        if len(_last_recorders) >= VENUES_MAX:
-            _last_recorders.clear()
-        for settings, link in links.items():
+            links, self._links = self._links, {}
+        for link in links.values():
             if not link.is_forked:
-                _last_recorders[_venue(settings, recorders[link])] = link.preferred_recorder()
                 link.close()
-
-
-def _venue(settings: LinkSettings, leaders_recorder: str | None) -> tuple[object, ...]:
-    return settings.members, settings.recorders, leaders_recorder

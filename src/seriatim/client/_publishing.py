@@ -10,9 +10,8 @@ from seriatim._core import bus
 from seriatim._core import client as core
 from seriatim.client._messages import Payload, SequencedMessage, payload_bytes
 from seriatim.client._origin import command_key, life_ns
-from seriatim.engine import EventArray, EventKind
+from seriatim.engine import EventArray
 from seriatim.errors import Disconnected, NoAnswer, PublishIncomplete, SeriatimError
-from seriatim.schemas import OutcomeKind
 
 if TYPE_CHECKING:
     from seriatim._transport.read_values import MessageFields
@@ -28,17 +27,12 @@ def encode_message(topic: str, payload: Payload) -> bytes:
 
 def acknowledged_seq(response: EventArray) -> int:
     """Return the seq of a message, given the events of its `call`. Raises CommandRejected."""
-    row = response[0]
-    if (kind := int(row["kind"])) == EventKind.ADMINISTERED or row["outcome"] == OutcomeKind.ACCEPTED:
-        return int(row["seq"])
-    if kind == EventKind.REJECTED or row["outcome"] == OutcomeKind.REJECTED:
-        raise core.message_rejected(int(row["reason"]))
-    raise NoAnswer("a query of its outcome has cancelled the message; publish it again")
+    return core.acknowledged(response.tobytes())[0]
 
 
 def acknowledge_request(reply: "core.Read[MessageFields]", response: EventArray) -> None:
     """Name the request whose `reply` is expected, given the events of its `call`. Raises CommandRejected."""
-    reply.acknowledge(acknowledged_seq(response), int(response[0]["kind"]) == EventKind.ADMINISTERED)
+    reply.acknowledge(*core.acknowledged(response.tobytes()))
 
 
 def take_reply(reply: "core.Read[MessageFields]", topic: str, waited_s: float) -> SequencedMessage:

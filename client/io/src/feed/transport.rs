@@ -4,10 +4,10 @@ use super::ConnectError;
 use super::channel::{receive_buffer_bytes_max, request_channel, subscriber_channel};
 use super::driver::Driver;
 use super::lookup::RouteLookup;
-use super::streams::{Streams, refusal};
+use super::streams::Streams;
 use crate::aeron_client::AeronClient;
+use crate::stream_pair::{RequestChannels, refusal, response_stream_id};
 use aeron_io::counters::Counters;
-use aeron_io::flow;
 use aeron_io::wakeup_fd::WakeupFd;
 use marketdata::reader::books::Batch;
 use marketdata::reader::transport::{Refusal, Requests, Status, Stream, Subscription, Transport};
@@ -20,8 +20,6 @@ use std::time::Duration;
 
 /// The driver's system counter "Flow control over runs".
 const OVERRUNS_COUNTER_ID: i32 = 13;
-/// The lowest id of a response stream. Ids are random, and must not collide with those of the servers' streams.
-const RESPONSE_STREAM_MIN: i32 = 1_000;
 
 /// Opens a receiver's streams.
 pub struct FeedTransport(Arc<Driver>);
@@ -105,19 +103,11 @@ impl Transport for FeedTransport {
     }
 
     fn open_requests(&mut self, lookup: &RouteLookup, response_channel: Option<&str>) -> StreamHandle {
-        let stream_id = RESPONSE_STREAM_MIN + (self.random() % (i32::MAX - RESPONSE_STREAM_MIN) as u64) as i32;
+        let stream_id = response_stream_id(self.random());
         self.add(|client| {
-            // SAFETY: the client is open.
-            let shares_sockets = unsafe { flow::driver_shares_sockets(client.raw) };
-            let (requests, responses, is_one_flow) = match (lookup.route(), response_channel) {
-                (Ok(route), None) if route.can_share_socket && shares_sockets => {
-                    (route.channel.as_str(), flow::on_same_flow(&route.responses), true)
-                }
-                (Ok(route), named) => (route.channel.as_str(), named.unwrap_or(&route.responses).to_owned(), false),
-                // The driver may have another name service, as in another container.
-                (Err(_), Some(named)) => (lookup.channel(), named.to_owned(), false),
-                (Err(reason), None) => return Err(refusal(reason)),
-            };
+            let RequestChannels { requests, responses, is_one_flow } =
+                RequestChannels::choose(&client, lookup.channel(), lookup.route(), response_channel)
+                    .map_err(refusal)?;
             Streams::subscribe(client, &responses, stream_id)?.with_requests(&request_channel(requests), is_one_flow)
         })
     }

@@ -1,6 +1,6 @@
 //! A client's calls in progress. One thread waits for all of them, on the link's descriptor, as an event loop does.
 
-use crate::call::{Call, Lane};
+use crate::call_steps::{Call, Lane};
 use crate::failure::Failure;
 use crate::lanes::{Lanes, report};
 use crate::wire::Writer;

@@ -74,8 +74,8 @@ impl From<ReadError> for Failure {
         match error {
             ReadError::Client(error) => error.into(),
             ReadError::NoRecorder(_) => new("NoRecorder", &[]),
-            ReadError::Refused(reason, _) => new("ReadRefused", &[reason as u64]),
-            ReadError::Gone(oldest, _) => new("Gone", &[oldest]),
+            ReadError::Refused { reason, .. } => new("ReadRefused", &[reason as u64]),
+            ReadError::Gone { oldest, .. } => new("Gone", &[oldest]),
             ReadError::Rewound(seq) => new("Rewound", &[seq]),
             ReadError::Rejected(reason) => new("MessageRejected", &[reason as u64]),
             _ => new("System", &[]),

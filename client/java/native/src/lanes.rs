@@ -1,6 +1,6 @@
 //! Orders the calls in progress, so that a wake-up costs the same however many of them wait.
 
-use crate::call::{Call, Lane, Step};
+use crate::call_steps::{Call, Lane, Step};
 use crate::failure::Failure;
 use crate::wire::Writer;
 use client_io::shared::Guard;

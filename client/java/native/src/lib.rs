@@ -7,7 +7,7 @@
 // The JVM is the only caller, and the paragraph above states the contract of the addresses once.
 #![allow(clippy::missing_safety_doc)]
 
-mod call;
+mod call_steps;
 mod calls;
 mod command;
 mod config;

@@ -1,6 +1,6 @@
 //! Requests and queries, as steps that never wait. `client/rust/src/blocking/read.rs` has their blocking forms.
 
-use crate::call::{Call, Lane, Step};
+use crate::call_steps::{Call, Lane, Step};
 use crate::failure::Failure;
 use crate::message;
 use crate::sending::{Command, Start};

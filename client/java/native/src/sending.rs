@@ -1,6 +1,6 @@
 //! The calls that send commands, as steps that never wait. `client/rust/src/blocking.rs` has their blocking forms.
 
-use crate::call::{Call, Lane, Step};
+use crate::call_steps::{Call, Lane, Step};
 use crate::failure::Failure;
 use crate::wire::{Reader, Writer};
 use client::error::NOT_SENT;

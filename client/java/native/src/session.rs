@@ -1,6 +1,6 @@
 //! The native methods of `Session.java` and `Event.java`.
 
-use crate::call::Call;
+use crate::call_steps::Call;
 use crate::calls::Calls;
 use crate::command::{Row, read_body};
 use crate::config;

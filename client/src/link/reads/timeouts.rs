@@ -54,11 +54,11 @@ impl<T: Transport> Link<T> {
             Stage::Barrier(_) => return is_late.then(|| self.no_leader_error(what, read.timeout_ns)),
             _ if !is_late => return None,
             _ if self.reads.running.contains(&id) => return Some(self.no_recorder_error(id)),
-            _ if read.is_patient => return None,
+            _ if read.has_no_deadline => return None,
             _ => return Some(Error::NoResponse(format!("too many other queries are ahead of that for {what}")).into()),
         };
         let is_abandoned = !fetch.is_in_flight() && fetch.has_timed_out(read.timeout_ns, &self.config, now_ns);
-        if !is_abandoned && (read.is_patient || !is_late) {
+        if !is_abandoned && (read.has_no_deadline || !is_late) {
             return None;
         }
         let needed = match &read.kind {
@@ -106,5 +106,8 @@ fn missing_recorder(what: &str, problem: &str) -> ReadError {
 /// Returns the error of a query whose user the node has refused, as a recorder would.
 pub(super) fn node_refusal(reason: RefusalReason) -> ReadError {
     let end = if reason == RefusalReason::LogonDenied { FollowEnd::Denied } else { FollowEnd::NotAllowed };
-    ReadError::Refused(end, format!("the node refused a query: {}; check the user and its key", snake_case(reason)))
+    ReadError::Refused {
+        reason: end,
+        message: format!("the node refused a query: {}; check the user and its key", snake_case(reason)),
+    }
 }

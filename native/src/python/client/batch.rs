@@ -32,7 +32,7 @@ impl Batch {
     }
 }
 
-fn publish_error(error: PublishError) -> PyErr {
+pub(super) fn publish_error(error: PublishError) -> PyErr {
     match error {
         PublishError::Rejected(reason) => message_rejected(reason.into()),
         PublishError::Client(Error::InvalidArgument(text)) => PyValueError::new_err(text),

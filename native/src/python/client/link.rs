@@ -242,10 +242,6 @@ impl Link {
         })
     }
 
-    fn preferred_recorder(&self) -> PyResult<Option<String>> {
-        self.0.with(|link, _| Ok(link.preferred_recorder().map(String::from)))
-    }
-
     fn arm(&self, requests: Vec<PyRef<Request>>) -> PyResult<bool> {
         self.0.with(|link, now_ns| {
             let timeouts_ns = requests.iter().filter_map(|request| Some(request.wait?.recheck_ns(now_ns)));

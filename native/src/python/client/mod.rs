@@ -10,12 +10,14 @@ mod request;
 mod session;
 
 use super::callback::call_in_module;
+use crate::python::buffer::rows_of;
 use crate::python::error::exception;
 use crate::python::simulator::clock::is_virtual;
 use ::client::error::{Commands, Error, PublishError};
 use ::client::link::Notice;
 use client_io::connection::AeronConnection as Connection;
 use client_io::shared::{Guard, SharedLink};
+use engine::rows::EventRow;
 use link::Link;
 use messages::refusal_reason::RefusalReason;
 use pyo3::prelude::*;
@@ -24,13 +26,13 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 #[pymodule(submodule)]
 pub mod client {
     #[pymodule_export]
+    use super::acknowledged;
+    #[pymodule_export]
     use super::batch::Batch;
     #[pymodule_export]
     use super::link::Link;
     #[pymodule_export]
     use super::load::{PacedLoad, load_link, load_messages, load_session};
-    #[pymodule_export]
-    use super::message_rejected;
     #[pymodule_export]
     use super::order::encode_order;
     #[pymodule_export]
@@ -132,6 +134,10 @@ pub fn raise(error: Error) -> PyErr {
 }
 
 #[pyfunction]
+fn acknowledged(response: &[u8]) -> PyResult<(u64, bool)> {
+    ::client::publish::acknowledged(rows_of::<EventRow>(response).first()).map_err(batch::publish_error)
+}
+
 pub(super) fn message_rejected(reason: u8) -> PyErr {
     exception("CommandRejected", (PublishError::Rejected(reason.into()).to_string(), reason))
 }

@@ -57,7 +57,7 @@ impl Read {
         forms: Vec<Form>,
         freshness: &str,
         timeout_s: f64,
-        is_patient: bool,
+        has_no_deadline: bool,
     ) -> PyResult<Self> {
         let freshness = match freshness {
             "recorded" => Freshness::Recorded,
@@ -67,7 +67,7 @@ impl Read {
         };
         let variants = forms.into_iter().map(TryFrom::try_from).collect::<PyResult<_>>()?;
         let read = reader::Read::query(what, variants, freshness, link.0.nanoseconds(timeout_s));
-        Self::start(link, if is_patient { read.patient() } else { read })
+        Self::start(link, if has_no_deadline { read.without_deadline() } else { read })
     }
 
     #[staticmethod]
@@ -76,14 +76,20 @@ impl Read {
     }
 
     #[staticmethod]
-    fn follow(link: &Link, content: &str, start: StartPosition, timeout_s: f64, is_unhurried: bool) -> PyResult<Self> {
+    fn follow(
+        link: &Link,
+        content: &str,
+        start: StartPosition,
+        timeout_s: f64,
+        has_long_timeouts: bool,
+    ) -> PyResult<Self> {
         let content = match content {
             "order" => Content::Commands,
             "events" | "attributed events" => Content::Events { is_attributed: content != "events" },
             _ => return Err(PyValueError::new_err(format!("unknown content {content:?}"))),
         };
         let read = reader::Read::stream(content, start.into(), link.0.nanoseconds(timeout_s));
-        Self::start(link, if is_unhurried { read.unhurried() } else { read })
+        Self::start(link, if has_long_timeouts { read.with_long_timeouts() } else { read })
     }
 
     #[staticmethod]

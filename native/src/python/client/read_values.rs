@@ -59,11 +59,11 @@ pub fn raise_read_error(error: ReadError) -> PyErr {
     match error {
         ReadError::Client(error) => raise(error),
         ReadError::NoRecorder(text) => exception("NoRecorder", (text,)),
-        ReadError::Refused(reason, text) => Python::attach(|py| {
+        ReadError::Refused { reason, message: text } => Python::attach(|py| {
             let reason = call_in_module(py, "seriatim.schemas", "FollowEnd", (u8::from(reason),));
             reason.map_or_else(|error| error, |reason| exception("FollowRefused", (text, reason.unbind())))
         }),
-        ReadError::Gone(first, text) => exception("PositionGone", (text, first)),
+        ReadError::Gone { oldest: first, message: text } => exception("PositionGone", (text, first)),
         ReadError::Rewound(seq) => exception("LogRewound", (seq,)),
         ReadError::Rejected(reason) => message_rejected(reason.into()),
         other => exception("SeriatimError", (other.to_string(),)),

@@ -96,7 +96,7 @@ impl RunningQuery {
             }
             // The session has expired.
             (
-                Err(ReadError::Refused(FollowEnd::NotAllowed, _)),
+                Err(ReadError::Refused { reason: FollowEnd::NotAllowed, .. }),
                 Table::OwnOrders(_) | Table::Orders | Table::Balances,
             ) => {
                 return false;

@@ -11,7 +11,7 @@ use client::config::Claim;
 use client::error::Error;
 use client::event_queue::Reservation;
 use client::link::Slot;
-use client::publish::{Response, encode, text_key};
+use client::publish::{Response, acknowledged, encode, text_key};
 use client::reader::{Message, Output, Position, ReadError, ReadId};
 use client::wait::{Goal, Wait};
 use messages::administered_codec;
@@ -179,13 +179,11 @@ impl Requester {
                 return Ok(false);
             }
             let mut response = None;
-            link.take_reserved(slot, *reservation, |row, _| {
-                response = response.or(Response::of(row).zip(Some(row.kind)))
-            });
+            link.take_reserved(slot, *reservation, |row, _| response = response.or(Response::of(row).map(|_| *row)));
             request.call = None;
-            let Some((Response::Published(seq), kind)) = response else { return Ok(true) };
+            let Ok((seq, is_new)) = acknowledged(response.as_ref()) else { return Ok(true) };
             request.seq = seq;
-            link.await_reply(request.id, seq, u16::from(kind) == administered_codec::SBE_TEMPLATE_ID, now_ns);
+            link.await_reply(request.id, seq, is_new, now_ns);
         }
         if !link.poll_read(request.id, now_ns) {
             return Ok(false);
