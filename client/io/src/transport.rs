@@ -108,6 +108,12 @@ impl AeronTransport {
         (self.wakeup, self.is_attached) = (None, false);
     }
 
+    /// Shows the driver that this client is alive. A caller that holds the link for long must do so, because that keeps
+    /// the conductor thread out.
+    pub fn keep_alive(&self) {
+        _ = self.driver.client.borrow().as_ref().inspect(|client| client.do_work());
+    }
+
     /// Returns true if a connection over the fallback is open, or waits for [`AeronTransport::set_relay`].
     pub fn needs_relay(&self) -> bool {
         Rc::strong_count(&self.driver.relay) > 1

@@ -109,6 +109,7 @@ pub fn push(link: &mut AeronLink, slot: Slot, tracker: &OrderTracker, batch: Bat
         let number = link.push_body(slot, command).ok()??;
         if number % FLUSH_COMMANDS == 0 {
             link.flush();
+            link.transport.keep_alive();
         }
         Some(number)
     })
