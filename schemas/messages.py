@@ -3145,7 +3145,7 @@ class StateQuery(Message, schema=SCHEMA, template_id=151, block_length=16):
         self._build(symbol)
 
 
-class StateReport(Message, schema=SCHEMA, template_id=152, block_length=24):
+class StateReport(Message, schema=SCHEMA, template_id=152, block_length=36):
     """The response to a StateQuery, sent once the node has confirmed that it leads."""
 
     __slots__ = ()
@@ -3154,9 +3154,14 @@ class StateReport(Message, schema=SCHEMA, template_id=152, block_length=24):
     seq = Field(UINT64, at=8, id=10005)  # covers all that was acknowledged before the query
     instrument = Field(UINT32, at=16, id=48)  # the first one with the symbol
     count = Field(UINT32, at=20, id=10014)  # of the listed instruments with the symbol
+    epoch = Field(UINT32, at=24, id=10006, since=8)  # of the command with that seq
+    # of that command; with the epoch it identifies the history
+    time = Field(Optional(INT64, null=-9223372036854775808), at=28, id=60, since=8)
 
-    def __init__(self, *, correlation_id: int, seq: int, instrument: int, count: int) -> None:
-        self._build(correlation_id, seq, instrument, count)
+    def __init__(
+        self, *, correlation_id: int, seq: int, instrument: int, count: int, epoch: int = 0, time: int | None = None
+    ) -> None:
+        self._build(correlation_id, seq, instrument, count, epoch, time)
 
 
 class MemberAddresses(Message, schema=SCHEMA, template_id=153, block_length=32):

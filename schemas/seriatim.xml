@@ -269,6 +269,8 @@
         <field name="seq" id="10005" type="SequenceNumber" description="covers all that was acknowledged before the query"/>
         <field name="instrument" id="48" type="InstrumentId" description="the first one with the symbol"/>
         <field name="count" id="10014" type="uint32" description="of the listed instruments with the symbol"/>
+        <field name="epoch" id="10006" type="Epoch" sinceVersion="8" description="of the command with that seq"/>
+        <field name="time" id="60" type="OptionalTimeNs" sinceVersion="8" description="of that command; with the epoch it identifies the history"/>
     </sbe:message>
 
     <!-- Commands that the node itself appends to the log (session 0), except Logoff and QueryOutcome, which clients send. -->

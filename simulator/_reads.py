@@ -8,7 +8,7 @@ from typing import Generic, NamedTuple, NoReturn, TypeVar, cast
 from seriatim._common.virtual import not_simulated
 from seriatim._core import client as real
 from seriatim._core import simulator as core
-from seriatim._transport.read_values import StreamOutput
+from seriatim._transport.read_values import StateFields, StreamOutput
 from seriatim._transport.recorder_query import RecorderQuery, Response
 from seriatim.client._funds import funds_form, read_response
 from seriatim.client._session import BaseClient, LastEvent, SessionOrders
@@ -52,7 +52,7 @@ class ReaderLink:
         with suppress(SeriatimError):  # the venue has ended
             self.core.close()
 
-    def ask_for_seq(self) -> "real.Read[tuple[int, int, int | None]]":
+    def ask_for_seq(self) -> "real.Read[StateFields]":
         """Begin to ask the node or the leader for the end of the log."""
         return self.core.READ.state(self.link, 'the end of the log, for the start "now"', "", self.config.timeout_s)
 

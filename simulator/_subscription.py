@@ -5,6 +5,7 @@ from contextlib import closing, suppress
 from functools import partial
 from typing import TYPE_CHECKING
 
+from seriatim._transport.state_query import NodeState
 from seriatim.errors import NoAnswer, SeriatimError
 from seriatim.recorder.event_log.position import LogPosition
 from seriatim.recorder.follow.bus_request import BusRequest
@@ -64,12 +65,12 @@ class SimulatedBus:
     def monotonic(self) -> float:
         return self._venue.now_ns / 1e9
 
-    def last_seq(self) -> int:
+    def end(self) -> NodeState:
         link = self._venue._reader_link
         with closing(link.ask_for_seq()) as read:
             while (state := read.poll()) is None:
                 read.wait(link.config.timeout_s)
-        return state[0]
+        return NodeState(*state)
 
     def follow(self, from_seq: int, after: LogPosition | None, wanted: BusRequest) -> StreamReader:
         reader = StreamReader.start(self._venue._reader_link, from_seq, after, wanted)

@@ -80,6 +80,8 @@ pub struct Session<C> {
     pub(crate) error: Option<Box<Error>>,
     /// The last error about the whole session, with its time. The session's other waits fail with it too.
     pub(crate) last_failure: Option<(i64, Box<Error>)>,
+    /// True if the program cannot log the session on again, so that every call must name the error that has ended it.
+    pub(crate) repeats_failure: bool,
     /// The last acknowledged command number as of the program's last read, so that it never runs ahead of the events.
     pub(crate) acked_through: u64,
     /// The program has been given an error about the commands up to this number.
@@ -123,6 +125,7 @@ impl<C: Connection> Session<C> {
             announced_seq: 0,
             error: None,
             last_failure: None,
+            repeats_failure: false,
             acked_through: 0,
             reported_through: 0,
             outage_start_ns: None,
@@ -443,12 +446,19 @@ impl<C: Connection> Session<C> {
         self.inbox.clear();
     }
 
+    /// Returns the restore or the loss that has ended the session, if it is to be repeated.
+    pub(crate) fn final_failure(&self) -> Option<&Error> {
+        let error = self.error.as_ref().or(self.last_failure.as_ref().map(|(_, error)| error))?;
+        let is_final = matches!(**error, Error::Restored { .. } | Error::LogLost(_)) && self.is_closed();
+        (is_final && self.repeats_failure && !self.is_closing).then_some(error)
+    }
+
     /// Returns the error that a call must report instead of sending or waiting.
     #[inline]
     pub(crate) fn take_error(&mut self) -> Option<Error> {
         match (self.error.take(), self.state, &self.protocol) {
             (Some(error), ..) => Some(*error),
-            (_, State::Closed, _) => Some(Error::NotConnected),
+            (_, State::Closed, _) => Some(self.final_failure().cloned().unwrap_or(Error::NotConnected)),
             (_, State::TakenOver, _) => Some(Error::TakenOver(self.claim.session)),
             (.., Some(protocol)) if protocol.is_ended() => {
                 Some(Error::SessionEnded { session: protocol.id(), next_number: protocol.next_number() })

@@ -4,7 +4,7 @@ import time
 from contextlib import closing
 from pathlib import Path
 
-from seriatim._transport.state_query import query_node
+from seriatim._transport.state_query import NodeState, query_node
 from seriatim.config import ClientConfig, check_settings
 from seriatim.errors import ConfigError
 from seriatim.journal import JournalReader
@@ -55,16 +55,19 @@ class VenueBus:
         """The clock for timeouts, in seconds."""
         return time.monotonic()
 
-    def last_seq(self) -> int:
+    def end(self) -> NodeState:
         """The end of the log. It is never taken from a recorder, which may lag."""
         if not self._has_config and self._journal is not None:
-            return journal_end(self._journal)
+            seq = journal_end(self._journal)
+            with JournalReader(self._journal) as reader:
+                last = JournalHistory(reader).span(seq) if seq else None
+            return NodeState(seq, stamp=None if last is None else (last.epoch, last.time_ns))
         if not self._has_config and self._log is not None and not self._is_default_venue(self._log):
             raise ConfigError(
                 f'start="now" needs the end of the log, and the event log in {self._log} may lag: '
                 "also pass the node's `journal`, or a client's `config`"
             )
-        return query_node(self._config, 'the end of the log, for the start "now"').seq
+        return query_node(self._config, 'the end of the log, for the start "now"')
 
     def _is_default_venue(self, folder: Path) -> bool:
         with CommittedLog(folder) as log:

@@ -9,6 +9,7 @@ from typing import Generic, Literal, Protocol, Self, TypeAlias, TypeVar, cast, o
 
 from seriatim._common.closeable import Closeable
 from seriatim._common.virtual import require_real_time
+from seriatim._transport.state_query import NodeState
 from seriatim.client._messages import SequencedMessage
 from seriatim.config import ClientConfig, check_time
 from seriatim.errors import ConfigError, PositionGone
@@ -45,7 +46,7 @@ class Bus(Protocol):
 
     def monotonic(self) -> float: ...
 
-    def last_seq(self) -> int: ...
+    def end(self) -> NodeState: ...
 
     def follow(self, from_seq: int, after: LogPosition | None, wanted: BusRequest) -> BusReader: ...
 
@@ -88,17 +89,17 @@ class Subscription(Closeable, Generic[T]):
             raise ConfigError(f"cannot subscribe to {topics!r}, with one topic per argument: {error}") from None
         self._is_stopped = self._is_closed = False
         self._is_from_oldest = start in (None, "beginning")
-        self._from_seq = self._first_seq(start)
+        end = bus.end() if start == "now" else NodeState(self._first_seq(start) - 1)
+        self._from_seq = end.seq + 1
         # With the last epoch and no time, a position is on every history.
-        before = LogPosition("", self._from_seq - 1, EPOCH_MAX, None) if self._from_seq > 1 else None
-        self._inbox: Inbox[T] = Inbox([], None, start if isinstance(start, LogPosition) else before)
-        self._reader: BusReader | None = self._open(start if isinstance(start, LogPosition) else None)
+        before = LogPosition("", end.seq, *(end.stamp or (EPOCH_MAX, None))) if end.seq else None
+        after = start if isinstance(start, LogPosition) else before if end.stamp else None
+        self._inbox: Inbox[T] = Inbox([], None, after or before)
+        self._reader: BusReader | None = self._open(after)
 
     def _first_seq(self, start: Start) -> int:
         if self._is_from_oldest or isinstance(start, datetime | LogPosition):
             return 1
-        if start == "now":
-            return self._bus.last_seq() + 1
         if not hasattr(start, "__index__"):
             raise ConfigError(f"start is {start!r}; it must be 'beginning', 'now', a seq, a datetime or a LogPosition")
         return check_integer("start", start, 1, SEQ_MAX)

@@ -11,6 +11,7 @@ import numpy as np
 
 from seriatim._common.virtual import not_simulated
 from seriatim._core import simulator as core
+from seriatim._transport.state_query import NodeState
 from seriatim.client._messages import SequencedMessage
 from seriatim.client._session import BaseClient, LastEvent, SessionOrders
 from seriatim.engine import LIVE_ORDER, Funds
@@ -197,8 +198,8 @@ class LogBus:
     def monotonic(self) -> float:
         return self._log.host.now_ns() / 1e9
 
-    def last_seq(self) -> int:
-        return self._log.last_seq
+    def end(self) -> NodeState:
+        return NodeState(self._log.last_seq)
 
     def follow(self, from_seq: int, after: LogPosition | None, wanted: BusRequest) -> "LogReader":  # noqa: ARG002
         seq, index = (from_seq, 0) if after is None else check_start(1, 0, None, after, "events")[:2]

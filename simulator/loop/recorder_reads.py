@@ -11,6 +11,8 @@ import numpy as np
 
 from seriatim._core import client as real
 from seriatim._core import simulator as core
+from seriatim._transport.read_values import StateFields
+from seriatim._transport.state_query import NodeState
 from seriatim.client._instruments import instrument_rows, instruments_query
 from seriatim.client._session import BaseClient, SessionOrders
 from seriatim.config import ClientConfig
@@ -172,7 +174,7 @@ class WorkerBus:
 
     def __init__(self, reads: RecorderReads, config: ClientConfig) -> None:
         self._reads, self._config = reads, config
-        self._state: real.Read[tuple[int, int, int | None]] | None = None
+        self._state: real.Read[StateFields] | None = None
 
     def _link(self) -> ReaderLink:
         assert self._reads.stepping is not None
@@ -181,13 +183,13 @@ class WorkerBus:
     def monotonic(self) -> float:
         return self._reads.scheduler.now_ns() / 1e9
 
-    def last_seq(self) -> int:
+    def end(self) -> NodeState:
         read, self._state = self._state or self._link().ask_for_seq(), None
         if (state := read.poll()) is None:
             self._state = read
             raise Pending(read)
         read.close()
-        return state[0]
+        return NodeState(*state)
 
     def follow(self, from_seq: int, after: LogPosition | None, wanted: BusRequest) -> StreamReader:
         reader = StreamReader.start(self._link(), from_seq, after, wanted)

@@ -81,11 +81,14 @@ class Library:
             setattr(config, name, to_c(value))
         yield config
 
-    def connect(self, **settings: Any) -> "CClient":
-        """Connect with these fields of a `SeriatimConfig`."""
+    def connect(self, instance: int | None = None, **settings: Any) -> "CClient":
+        """Connect, or resume an `instance`, with these fields of a `SeriatimConfig`."""
         client = self.ffi.new("SeriatimClient **")
         with self.config(**settings) as config:
-            self.check(self.lib.seriatim_connect(config, client))
+            if instance is None:
+                self.check(self.lib.seriatim_connect(config, client))
+            else:
+                self.check(self.lib.seriatim_resume(config, instance, client))
         return CClient(self, client[0])
 
 

@@ -142,7 +142,7 @@ def test_a_user_logs_on_over_udp_with_a_key_in_any_encoding(connect: Connect, no
         file.write_text(f" {key}\r\n", encoding)
         with connect(ingress=node.ingress, user="alice", key_file=file) as client:
             assert client.events("call", client.rows(orders(1)))["kind"].tolist() == [EventKind.ACCEPTED]
-    with pytest.raises(Failure, match="LOGON_REFUSED") as refused:
+    with pytest.raises(Failure, match=r"LOGON_REFUSED") as refused:
         connect(key_file=file)
     assert refused.value.reason == RefusalReason.LOGON_DENIED
 
@@ -216,6 +216,17 @@ def test_a_resumed_session_gets_the_fill_that_it_missed(connect: Connect, node: 
             buyer.get("submit", "uint64_t", buyer.rows(orders(1, 4)))
         with connect(session=session, last_event=seller.ffi.addressof(last), recorders=["aeron:ipc"]) as resumed:
             assert resumed.next_events()[["kind", "session"]].tolist() == [(EventKind.FILLED, session)]
+
+
+def test_only_the_last_instance_resumes_a_session(connect: Connect):
+    with connect() as first:
+        session, instance = first.get("session", "uint32_t"), first.get("instance", "uint64_t")
+    with connect(instance=instance, session=session) as second:
+        assert second.get("instance", "uint64_t") == instance
+    with connect(session=session):
+        pass
+    with pytest.raises(Failure, match=r"LOGON_REFUSED.*another client"):
+        connect(instance=instance, session=session)
 
 
 def test_threads_share_a_client_and_close_ends_their_waits(connect: Connect):

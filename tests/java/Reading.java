@@ -38,6 +38,37 @@ public final class Reading extends Scenario {
         }
     }
 
+    void everyReaderLearnsOfARestore() throws Exception {
+        try (Client client = connect()) {
+            client.publish("news", bytes("kept"));
+            ask("back up");
+            client.publish("news", bytes("lost"));
+            try (Subscription running = Subscription.open(config(), Start.NOW, "news")) {
+                Start stored = Start.position(running.position().orElseThrow());
+                ask("restore");
+                fails(Rewound.class, "were lost", () -> running.receive(TIMEOUT));
+                fails(Rewound.class, "were lost", () -> first(stored, "news"));
+            }
+            fails(Restored.class, "backup", () -> client.await(TIMEOUT));
+            fails(Restored.class, "backup", () -> client.poll(new EventBuffer(1)));
+            fails(Restored.class, "backup", () -> client.call(bid(1)));
+            fails(Restored.class, "backup", client::orders);
+        }
+    }
+
+    void anInstanceProvesAPosition() throws Exception {
+        Client first = connect();
+        first.publish("news", bytes("a"));
+        first.close();
+        Config stored = config().session(first.session()).lastEvent(first.lastEvent());
+        try (Client second = Client.resume(stored, first.instance())) {
+            equal(second.instance(), first.instance());
+        }
+        Client.connect(stored).close();
+        fails(LogonRefused.class, "another client", () -> Client.resume(stored, first.instance()));
+        fails(IllegalArgumentException.class, "session", () -> Client.resume(config(), first.instance()));
+    }
+
     void aSubscriptionStartsWhereItIsAsked() throws Exception {
         String topic = "n\u00e9ws";
         try (Client client = connect()) {

@@ -7,11 +7,13 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from seriatim import open_journal
+from seriatim import Client, ClientConfig, open_journal
 from seriatim.cluster.clients import client_config
 from seriatim.cluster.config import load_cluster
 from seriatim.engine import Side
+from seriatim.journal.maintenance.backup import backup
 from seriatim.marketdata import UPDATE, Receiver, UpdateKind
+from seriatim.tools.journal.restore import restore
 from seriatim.venue.supervisor.process import SupervisedProcess
 from seriatim.venue.supervisor.venue import SupervisedVenue
 from tests.bus.bus_help import SMALL_SEGMENTS, instrument
@@ -19,7 +21,7 @@ from tests.bus.funded_market import funded_market
 from tests.cluster.cluster_help import new_cluster
 from tests.java.java_client import BUILD_TIMEOUT_S, JavaProgram, class_path
 from tests.marketdata.market_help import INSTRUMENT, market
-from tests.waiting import wait_for
+from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = [pytest.mark.system, pytest.mark.timeout(BUILD_TIMEOUT_S)]
 SOURCE = Path(__file__).with_name("Reading.java")
@@ -62,6 +64,30 @@ def test_reads_ride_through_a_restart_of_the_recorder(venue: SupervisedVenue):
             program.expect(step)
             act()
             program.send()
+        assert program.finish() == []
+
+
+def test_every_reader_learns_of_a_restore(tmp_path: Path):
+    with SupervisedVenue(tmp_path) as venue:
+        venue.add_driver()
+        node, [recorder] = venue.add_node(), venue.add_recorders()
+        venue.start()
+        with start("everyReaderLearnsOfARestore", venue.aeron_dir) as program:
+            program.expect("back up")
+            backup(venue.journal, tmp_path / "copy")
+            program.send()
+            program.expect("restore")
+            recorder.stop(), node.stop()
+            restore(tmp_path / "copy", venue.journal)
+            venue.start()
+            with Client(ClientConfig(aeron_dir=venue.aeron_dir, timeout_s=TIMEOUT_S)) as client:
+                client.publish_many("news", [b"new"] * 50)
+            program.send()
+            assert program.finish() == []
+
+
+def test_an_instance_proves_a_position(venue: SupervisedVenue):
+    with start("anInstanceProvesAPosition", venue.aeron_dir) as program:
         assert program.finish() == []
 
 

@@ -184,3 +184,20 @@ def test_a_saved_position_continues_with_the_next_object_and_only_on_its_journal
             assert refused.value.reason == FollowEnd.OTHER_JOURNAL
             with pytest.raises(ConfigError, match="omit from_seq"):
                 seriatim.follow(5, **settings, after=position)
+
+
+@pytest.mark.system
+@pytest.mark.parametrize("source", ["journal", "config"])
+def test_the_first_position_of_a_subscription_from_now_is_tied_to_its_history(
+    histories: tuple[Path, int], tmp_path: Path, driver: str, source: str
+):
+    folder, first_lost_seq = histories
+    wait_for(lambda: not counters(driver))
+    lost, other = (Path(shutil.copytree(folder / name, tmp_path / name)) for name in ("lost", "restored"))
+    settings = {"journal": lost / "journal", "config": ClientConfig(aeron_dir=driver, timeout_s=TIMEOUT_S)}
+    with running(lost, driver), seriatim.subscribe(start="now", **{source: settings[source]}) as subscription:
+        position = subscription.position
+    seriatim.subscribe(start=position, journal=lost / "journal").close()
+    with pytest.raises(LogRewound) as rewound:
+        seriatim.subscribe(start=position, journal=other / "journal")
+    assert rewound.value.seq == first_lost_seq

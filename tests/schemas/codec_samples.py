@@ -137,7 +137,7 @@ SAMPLES: list[Message] = [
     ),
     bus.Resend(correlation_id=7, copies=bus.Boolean.TRUE),
     bus.StateQuery(symbol="OAK"),
-    bus.StateReport(correlation_id=7, seq=90, instrument=3, count=1),
+    bus.StateReport(correlation_id=7, seq=90, instrument=3, count=1, epoch=2, time=1_000),
     bus.OpenSession(
         session=9,
         session_epoch=2,

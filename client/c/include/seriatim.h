@@ -1013,6 +1013,13 @@ extern "C" {
 // Connects and logs on. `*client` becomes the client, which `seriatim_free` frees, or NULL on failure.
 SeriatimStatus seriatim_connect(const struct SeriatimConfig *config, struct SeriatimClient **client);
 
+// Like `seriatim_connect`, as the successor of the client with this `seriatim_instance` on `config->session`. The
+// logon is refused if the venue has another journal, or another client has logged on to the session since.
+SeriatimStatus seriatim_resume(const struct SeriatimConfig *config, uint64_t instance, struct SeriatimClient **client);
+
+// Sets `*instance` to the random number that identifies this client.
+SeriatimStatus seriatim_instance(const struct SeriatimClient *client, uint64_t *instance);
+
 // Sets `*session` to the session's id.
 SeriatimStatus seriatim_session(const struct SeriatimClient *client, uint32_t *session);
 

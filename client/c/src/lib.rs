@@ -64,6 +64,30 @@ pub unsafe extern "C" fn seriatim_connect(
     })
 }
 
+/// Like `seriatim_connect`, as the successor of the client with this `seriatim_instance` on `config->session`. The
+/// logon is refused if the venue has another journal, or another client has logged on to the session since.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seriatim_resume(
+    config: *const SeriatimConfig,
+    instance: u64,
+    client: *mut *mut SeriatimClient,
+) -> SeriatimStatus {
+    // SAFETY: each pointer is null or valid for its type, as are those within `config`.
+    guarded(|| unsafe {
+        let client = one_mut(client, "client")?;
+        *client = null_mut();
+        *client = Box::into_raw(Box::new(SeriatimClient(Client::resume(&one(config, "config")?.read()?, instance)?)));
+        Ok(())
+    })
+}
+
+/// Sets `*instance` to the random number that identifies this client.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seriatim_instance(client: *const SeriatimClient, instance: *mut u64) -> SeriatimStatus {
+    // SAFETY: each pointer is null or valid for its type.
+    unsafe { output(client, instance, "instance", |client| Ok(client.instance())) }
+}
+
 /// Sets `*session` to the session's id.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seriatim_session(client: *const SeriatimClient, session: *mut u32) -> SeriatimStatus {

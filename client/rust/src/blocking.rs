@@ -7,6 +7,7 @@ mod receiver;
 use crate::command::Command;
 use crate::config::{Config, nanoseconds};
 use crate::event::Event;
+use client::config::Claim;
 use client::error::Error;
 use client::event_queue::Reservation;
 use client::link::Slot;
@@ -29,17 +30,35 @@ pub struct Client {
     link: SharedLink,
     slot: Slot,
     session: u32,
+    instance: u64,
     timeout_ns: i64,
 }
 
 impl Client {
     /// Connects and logs on. An invalid setting is an [`Error::InvalidArgument`] that names it.
     pub fn connect(config: &Config) -> Result<Self, Error> {
+        Self::open(config, None)
+    }
+
+    /// Like [`Client::connect`], as the successor of the client with this [`Client::instance`] on `config.session`. The
+    /// logon is refused if the venue has another journal, or another client has logged on to the session since.
+    pub fn resume(config: &Config, instance: u64) -> Result<Self, Error> {
+        if config.session == 0 {
+            return Err(Error::InvalidArgument(
+                "an instance needs the id of its session; set session, not name".into(),
+            ));
+        }
+        Self::open(config, Some(instance))
+    }
+
+    fn open(config: &Config, earlier: Option<u64>) -> Result<Self, Error> {
         let (settings, channels) = config.link().map_err(Error::InvalidArgument)?;
         let (timeout_ns, link) = (settings.timeout_ns, SharedLink::new(settings, channels));
-        let claim = config.claim(link.lock()?.transport.random()).map_err(Error::InvalidArgument)?;
+        let instance = earlier.unwrap_or(link.lock()?.transport.random());
+        let claim = Claim { resumes: earlier.is_some(), ..config.claim(instance).map_err(Error::InvalidArgument)? };
         let slot = link.lock()?.add_session(claim, config.last_event);
-        let mut client = Self { link, slot, session: 0, timeout_ns };
+        link.lock()?.repeat_failures(slot);
+        let mut client = Self { link, slot, session: 0, instance, timeout_ns };
         client.link.open()?;
         client.link.lock()?.log_on(slot, client.link.now_ns())?;
         let session = client.wait_for(Goal::LoggedOn(slot), timeout_ns)?.session(slot).logon()?.session;
@@ -50,6 +69,11 @@ impl Client {
     /// Returns the session's id.
     pub fn session(&self) -> u32 {
         self.session
+    }
+
+    /// Returns the random number that identifies this client; see [`Client::resume`].
+    pub fn instance(&self) -> u64 {
+        self.instance
     }
 
     /// Returns the last event up to which the program has received every event. Pass it to the session's next

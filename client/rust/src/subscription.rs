@@ -149,7 +149,11 @@ fn first_position(link: &SharedLink, start: Start, timeout_ns: i64) -> Result<Po
         // A recorder may lag, so the end of the log is the node's.
         Start::Now => {
             match RunningRead::start(link, Read::state("the end of the log".into(), [0; 16], timeout_ns))?.output()? {
-                Output::State(state) => state.seq + 1,
+                Output::State(state) => {
+                    let (epoch, time_ns) = state.stamp.unzip();
+                    let epoch = epoch.unwrap_or_default();
+                    return Ok(Position { next_seq: state.seq + 1, epoch, time_ns, ..Position::default() });
+                }
                 other => unreachable!("a state query has the output {other:?}"),
             }
         }

@@ -46,6 +46,12 @@ impl<T: Transport> Link<T> {
         Ok(())
     }
 
+    /// Makes all further calls fail with the error that has ended a session, until it is closed. Otherwise only one
+    /// thread would learn of a restore.
+    pub fn repeat_failures(&mut self, slot: Slot) {
+        self.sessions.get(slot).repeats_failure = true;
+    }
+
     /// Uses a new key, and proves it on the current connection, so that its logons outlast the old key.
     pub(super) fn set_key(&mut self, key: Vec<u8>) {
         if std::mem::replace(&mut self.config.key, key) != self.config.key {

@@ -14,6 +14,8 @@ use std::collections::BTreeMap;
 
 /// The first schema version whose nodes know a `StateQuery`, and whose recorders can wait for a seq.
 pub const STATE_SCHEMA_VERSION: u16 = 7;
+/// The length of a `StateReport` of that version, which has no stamp.
+const FIRST_REPORT_BLOCK_LENGTH: u16 = 24;
 /// Interval at which a query is repeated. A leader drops those for which it has no space.
 const REPEAT_NS: i64 = SECOND_NS;
 
@@ -26,6 +28,8 @@ pub struct NodeState {
     pub instrument: u32,
     /// The number of such instruments; `None` if the node is too old to look it up.
     pub matches: Option<u32>,
+    /// The epoch and the timestamp of the command with that seq; `None` if the node is too old to report them.
+    pub stamp: Option<(u32, i64)>,
 }
 
 #[derive(Default)]
@@ -111,13 +115,15 @@ impl Barriers {
     pub fn on_frame(&mut self, frame: &[u8], connection: u64) {
         let (Some(header), buffer) = (MessageHeader::read(frame), ReadBuf::new(frame)) else { return };
         let seq = match (header.template, header.block_length) {
-            (state_report_codec::SBE_TEMPLATE_ID, state_report_codec::SBE_BLOCK_LENGTH..) => {
+            (state_report_codec::SBE_TEMPLATE_ID, FIRST_REPORT_BLOCK_LENGTH..) => {
                 let report = state_report_codec::StateReportDecoder::default();
                 let report = report.wrap(buffer, MESSAGE_HEADER_BYTES, 0, SBE_SCHEMA_VERSION);
                 if let Some(barrier) = self.pending.get_mut(&report.correlation_id()) {
                     let (seq, instrument, matches) = (report.seq(), report.instrument(), Some(report.count()));
+                    let has_stamp = header.block_length >= state_report_codec::SBE_BLOCK_LENGTH && seq != 0;
+                    let stamp = has_stamp.then(|| Some((report.epoch(), report.time()?))).flatten();
                     (barrier.result, self.changes) =
-                        (Some(Ok(NodeState { seq, instrument, matches })), self.changes + 1);
+                        (Some(Ok(NodeState { seq, instrument, matches, stamp })), self.changes + 1);
                 }
                 return;
             }

@@ -59,6 +59,9 @@ pub struct Listing {
 
 /// Returns the query for a session's live orders, as of its last event or a later one.
 pub fn orders_query(link: &Link<impl Transport>, slot: Slot) -> Result<Read, Error> {
+    if let Some(restored @ Error::Restored { .. }) = link.session(slot).final_failure() {
+        return Err(restored.clone()); // no recorder will ever have that event
+    }
     let (session, known, config) =
         (link.session(slot).logon()?.session, link.session(slot).last_known_event(), link.config());
     let request = Request::encode(|buffer, proof| {

@@ -7,7 +7,7 @@ pub use crate::SBE_SCHEMA_ID;
 pub use crate::SBE_SCHEMA_VERSION;
 pub use crate::SBE_SEMANTIC_VERSION;
 
-pub const SBE_BLOCK_LENGTH: u16 = 24;
+pub const SBE_BLOCK_LENGTH: u16 = 36;
 pub const SBE_TEMPLATE_ID: u16 = 152;
 
 pub mod encoder {
@@ -38,6 +38,13 @@ pub mod encoder {
         #[inline]
         fn set_limit(&mut self, limit: usize) {
             self.limit = limit;
+        }
+
+        /// Set all optional fields to their 'null' values.
+        #[inline]
+        fn nullify_optional_fields(&mut self) -> &mut Self {
+            self.time_opt(None);
+            self
         }
     }
 
@@ -126,6 +133,57 @@ pub mod encoder {
         pub fn count(&mut self, value: u32) -> &mut Self {
             let offset = self.offset + 20;
             self.get_buf_mut().put_u32_at(offset, value);
+            self
+        }
+
+        /// primitive field 'epoch'
+        /// - min value: 0
+        /// - max value: 4294967294
+        /// - null value: 0xffffffff_u32
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 24
+        /// - encodedLength: 4
+        /// - version: 8
+        #[inline]
+        pub fn epoch(&mut self, value: u32) -> &mut Self {
+            let offset = self.offset + 24;
+            self.get_buf_mut().put_u32_at(offset, value);
+            self
+        }
+
+        /// primitive field 'time'
+        /// - min value: -9223372036854775807
+        /// - max value: 9223372036854775807
+        /// - null value: -9223372036854775808_i64
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 28
+        /// - encodedLength: 8
+        /// - version: 8
+        #[inline]
+        pub fn time(&mut self, value: i64) -> &mut Self {
+            let offset = self.offset + 28;
+            self.get_buf_mut().put_i64_at(offset, value);
+            self
+        }
+
+        /// optional primitive field 'time'
+        /// - min value: -9223372036854775807
+        /// - max value: 9223372036854775807
+        /// - null value: -9223372036854775808_i64
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 28
+        /// - encodedLength: 8
+        /// - version: 8
+        /// Set to `None` to encode the field null value.
+        #[inline]
+        pub fn time_opt(&mut self, value: Option<i64>) -> &mut Self {
+            match value {
+                Some(value) => self.time(value),
+                None => self.time(-9223372036854775808_i64),
+            };
             self
         }
     }
@@ -229,6 +287,31 @@ pub mod decoder {
         #[inline]
         pub fn count(&self) -> u32 {
             self.get_buf().get_u32_at(self.offset + 20)
+        }
+
+        /// primitive field - 'REQUIRED'
+        #[inline]
+        pub fn epoch(&self) -> u32 {
+            if self.acting_version() < 8 {
+                return 0xffffffff_u32;
+            }
+
+            self.get_buf().get_u32_at(self.offset + 24)
+        }
+
+        /// primitive field - 'OPTIONAL' { null_value: '-9223372036854775808_i64' }
+        #[inline]
+        pub fn time(&self) -> Option<i64> {
+            if self.acting_version() < 8 {
+                return None;
+            }
+
+            let value = self.get_buf().get_i64_at(self.offset + 28);
+            if value == -9223372036854775808_i64 {
+                None
+            } else {
+                Some(value)
+            }
         }
     }
 } // end decoder

@@ -2,7 +2,7 @@
 //! reached, and resolves a symbol without a recorder.
 
 use crate::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader};
-use crate::replica::Replica;
+use crate::replica::{Position, Replica};
 use engine::message;
 use messages::{ReadBuf, SBE_SCHEMA_VERSION, state_query_codec, state_report_codec};
 
@@ -18,7 +18,7 @@ pub(super) fn is_query(trailer: &[u8]) -> bool {
 #[derive(Clone, Copy)]
 pub(super) struct StateReport {
     correlation_id: u64,
-    seq: u64,
+    position: Position,
     instrument: u32,
     count: u32,
 }
@@ -31,13 +31,15 @@ impl StateReport {
         let symbol = fields.wrap(buffer, MESSAGE_HEADER_BYTES, 0, SBE_SCHEMA_VERSION).symbol();
         let mut listed = replica.engine().instruments_with_symbol(symbol).peekable();
         let instrument = listed.peek().copied().unwrap_or_default();
-        Some(Self { correlation_id, seq: replica.position().seq, instrument, count: listed.count() as u32 })
+        Some(Self { correlation_id, position: replica.position(), instrument, count: listed.count() as u32 })
     }
 
     /// Encodes the message, and returns its length.
     pub fn write(&self, buffer: &mut [u8]) -> usize {
+        let Position { seq, epoch, time_ns } = self.position;
         message!(state_report_codec::StateReportEncoder, buffer, |fields| {
-            fields.correlation_id(self.correlation_id).seq(self.seq).instrument(self.instrument).count(self.count)
+            fields.correlation_id(self.correlation_id).instrument(self.instrument).count(self.count);
+            fields.seq(seq).epoch(epoch).time(time_ns)
         })
     }
 }

@@ -4,7 +4,7 @@ from typing import Any, Final, Generic, Literal, Self, TypedDict, TypeVar, final
 from numpy.typing import NDArray
 
 from seriatim._core.bus import Selection
-from seriatim._transport.read_values import MessageFields, Position, StreamOutput
+from seriatim._transport.read_values import MessageFields, Position, StateFields, StreamOutput
 
 __all__ = [
     "Batch",
@@ -54,7 +54,7 @@ class Read(Generic[_T_co]):
     """A read of a link, which continues in the background until `close`; see `client/src/reader.rs`."""
 
     @staticmethod
-    def state(link: Link, what: str, symbol: str, timeout_s: float) -> Read[tuple[int, int, int | None]]: ...
+    def state(link: Link, what: str, symbol: str, timeout_s: float) -> Read[StateFields]: ...
     @staticmethod
     def query(
         link: Link,

@@ -10,3 +10,5 @@ commands; the rows, terms, attribution and bus commands of events.
 """
 MessageFields: TypeAlias = tuple[int, int, str, bytes, int, str, int]
 """The fields of a `SequencedMessage`."""
+StateFields: TypeAlias = tuple[int, int, int | None, tuple[int, int] | None]
+"""Those of a `NodeState`."""

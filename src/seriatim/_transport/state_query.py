@@ -16,6 +16,8 @@ class NodeState(NamedTuple):
     instrument: int = 0
     matches: int | None = None
     """The number of listed instruments with the symbol; None if the node is too old to look it up."""
+    stamp: tuple[int, int] | None = None
+    """The epoch and the timestamp of the command `seq`; None if the node is too old to report them."""
 
 
 def look_up_symbol(config: ClientConfig, symbol: str) -> NodeState:

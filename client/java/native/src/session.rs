@@ -42,7 +42,11 @@ fn begin(start: Start, link: &mut Guard, arguments: &mut Reader) -> Result<Box<d
 #[unsafe(no_mangle)]
 extern "system" fn Java_seriatim_client_Session_connect(env: Env, _: This, settings: Bytes) -> Address<Session> {
     env.guarded(|| {
-        let client = Client::connect(&config::read(&mut Reader(&env.read(&settings))))?;
+        let arguments = env.read(&settings);
+        let arguments = &mut Reader(&arguments);
+        let config = config::read(arguments);
+        let resumes = arguments.flag();
+        let client = if resumes { Client::resume(&config, arguments.number()) } else { Client::connect(&config) }?;
         Ok(Address::new(Session { client, calls: Calls::default() }))
     })
 }
@@ -55,6 +59,11 @@ extern "system" fn Java_seriatim_client_Session_free(env: Env, _: This, session:
 #[unsafe(no_mangle)]
 extern "system" fn Java_seriatim_client_Session_id(env: Env, _: This, session: Address<Session>) -> i32 {
     env.guarded(|| Ok(session.get().client.session() as i32))
+}
+
+#[unsafe(no_mangle)]
+extern "system" fn Java_seriatim_client_Session_instance(env: Env, _: This, session: Address<Session>) -> i64 {
+    env.guarded(|| Ok(session.get().client.instance() as i64))
 }
 
 #[unsafe(no_mangle)]

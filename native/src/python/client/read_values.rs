@@ -39,7 +39,9 @@ impl From<StartPosition> for Position {
 pub fn output_to_python(py: Python<'_>, output: Output) -> PyResult<Bound<'_, PyAny>> {
     let array = |bytes: Vec<u8>| PyByteArray::new(py, &bytes);
     match output {
-        Output::State(NodeState { seq, instrument, matches }) => (seq, instrument, matches).into_bound_py_any(py),
+        Output::State(NodeState { seq, instrument, matches, stamp }) => {
+            (seq, instrument, matches, stamp).into_bound_py_any(py)
+        }
         Output::Response(it) => (it.variant, it.header, array(it.payload)).into_bound_py_any(py),
         Output::Reply(Message { seq, time_ns, topic, payload, session, user, reply_to, .. }) => {
             (seq, time_ns, topic, payload, session, user, reply_to).into_bound_py_any(py)

@@ -34,13 +34,31 @@ public final class Client implements AutoCloseable {
 
     /** Connects and logs on. */
     public static Client connect(Config config) throws InterruptedException {
-        byte[] settings = config.settings.encode().toArray();
+        return open(config, null);
+    }
+
+    /**
+     * Like {@link #connect}, as the successor of the client with this {@link #instance} on {@link Config#session}.
+     *
+     * @throws SeriatimException.LogonRefused if the venue has another journal, or another client has logged on since
+     */
+    public static Client resume(Config config, long instance) throws InterruptedException {
+        return open(config, instance);
+    }
+
+    private static Client open(Config config, Long instance) throws InterruptedException {
+        byte[] settings = config.settings.encode().optional(instance, Wire.Writer::number).toArray();
         return Threads.open(() -> new Client(settings), Client::close);
     }
 
     /** Returns the session's id. */
     public int session() {
         return id;
+    }
+
+    /** Returns the random number that identifies this client; see {@link #resume}. */
+    public long instance() {
+        return session.instance(session.address);
     }
 
     /** Returns the last event up to which the program has every event; see {@link Config#lastEvent}. */

@@ -21,6 +21,8 @@ final class Session {
 
     native int id(long address);
 
+    native long instance(long address);
+
     native byte[] lastEvent(long address);
 
     native int send(long address, ByteBuffer commands, int from, int to);
