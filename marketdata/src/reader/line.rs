@@ -68,8 +68,8 @@ pub struct Line<T: Transport> {
     requests: Option<T::Requests>,
     has_lost_messages: bool,
     has_lost_snapshots: bool,
-    /// The session of each of the publisher's runs so far.
-    sessions: Vec<i32>,
+    /// The session of each of the publisher's runs so far, also on earlier lines.
+    pub sessions: Vec<i32>,
     clock: ReportClock,
     /// The id of the last request for messages, until its response has ended; otherwise 0.
     correlation_id: u64,
@@ -82,7 +82,7 @@ pub struct Line<T: Transport> {
 
 impl<T: Transport> Line<T> {
     /// Begins to open the streams. The lookups are done.
-    pub fn new(transport: &mut T, lookups: Lookups<T>, index: u32) -> Self {
+    pub fn new(transport: &mut T, lookups: Lookups<T>, index: u32, sessions: Vec<i32>) -> Self {
         let mut line = Self {
             index,
             messages: transport.subscribe(&lookups.feed, Stream::Messages),
@@ -95,7 +95,7 @@ impl<T: Transport> Line<T> {
             requests: None,
             has_lost_messages: false,
             has_lost_snapshots: false,
-            sessions: Vec::new(),
+            sessions,
             clock: ReportClock::default(),
             correlation_id: 0,
             had_requests: false,

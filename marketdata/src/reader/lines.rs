@@ -3,6 +3,7 @@
 use super::line::{Line, Lookups};
 use super::transport::{LineChannels, LookupStatus, Refusal, Status, Transport};
 use crate::limits::{NOTICES_MAX, REOPEN_NS};
+use std::collections::BTreeMap;
 
 /// An incident that a program may want to log. The reader has dealt with it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,14 +41,17 @@ pub struct Lines<T: Transport> {
     opening: Vec<Line<T>>,
     /// The lines whose last attempt has failed.
     refusals: Vec<(LineChannels, Refusal)>,
+    /// The publishers' sessions that closed lines have read, by channel. Such a run needs no proof again, and would
+    /// fail it: a new IPC subscription joins at the slowest one, and so may get heartbeats that the books are past.
+    sessions: BTreeMap<String, Vec<i32>>,
     reopen_ns: i64,
     next_index: u32,
 }
 
 impl<T: Transport> Lines<T> {
     pub fn new(channels: Vec<LineChannels>) -> Self {
-        let (open, notices, looking_up, opening, refusals) = Default::default();
-        Self { open, notices, channels, looking_up, opening, refusals, reopen_ns: i64::MIN, next_index: 0 }
+        let (open, notices, looking_up, opening, refusals, sessions) = Default::default();
+        Self { open, notices, channels, looking_up, opening, refusals, sessions, reopen_ns: i64::MIN, next_index: 0 }
     }
 
     pub fn channels(&self) -> &[LineChannels] {
@@ -59,12 +63,14 @@ impl<T: Transport> Lines<T> {
         self.opening.retain(|line| channels.contains(&line.lookups.channels));
         self.looking_up.retain(|lookups| channels.contains(&lookups.channels));
         self.refusals.retain(|(refused, _)| channels.contains(refused));
+        self.sessions.retain(|channel, _| channels.iter().any(|each| each.channel == *channel));
         (self.channels, self.reopen_ns) = (channels, i64::MIN);
     }
 
     /// Closes all lines.
     pub fn close(&mut self) {
-        (self.open, self.opening, self.looking_up, self.refusals) = Default::default();
+        self.sessions.extend(self.open.drain(..).map(|line| (line.lookups.channels.channel, line.sessions)));
+        (self.opening, self.looking_up, self.refusals) = Default::default();
         self.reopen_ns = i64::MIN;
     }
 
@@ -100,8 +106,10 @@ impl<T: Transport> Lines<T> {
             return false;
         }
         for lookups in self.looking_up.extract_if(.., |lookups| lookups.status() == LookupStatus::Done) {
-            self.open.retain(|line| line.lookups.channels != lookups.channels);
-            self.opening.push(Line::new(transport, lookups, self.next_index));
+            let replaced = self.open.extract_if(.., |line| line.lookups.channels == lookups.channels);
+            self.sessions.extend(replaced.map(|line| (line.lookups.channels.channel, line.sessions)));
+            let sessions = self.sessions.get(&lookups.channels.channel).cloned().unwrap_or_default();
+            self.opening.push(Line::new(transport, lookups, self.next_index, sessions));
             self.next_index = self.next_index.wrapping_add(1);
         }
         for mut line in std::mem::take(&mut self.opening) {

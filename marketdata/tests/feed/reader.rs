@@ -194,11 +194,27 @@ fn a_reader_continues_through_the_next_media_driver_after_a_proof() {
     scene.reader.transport.driver = None;
     scene.step();
     assert!(!scene.is_current());
-    scene.reader.transport.driver = Some(2);
+    (scene.reader.transport.driver, scene.publishers[0].session_id) = (Some(2), 2);
     scene.chatter(5, true);
     scene.run_until(1_000, Scene::has_caught_up);
     assert_eq!(scene.publishers[0].requests, [(6, 6)]);
     assert_eq!(scene.reader.take_notices(), [Notice::DriverLost, Notice::DriverFound]);
+    scene.assert_complete();
+}
+
+#[test]
+fn a_reader_that_was_timed_out_may_join_at_an_old_heartbeat() {
+    let (mut scene, mut old) = (Scene::new(1, None), [0; HEADER_BYTES]);
+    scene.packets.heartbeat(&mut old);
+    scene.chatter(5, true);
+    scene.step();
+    scene.reader.transport.driver = Some(2);
+    scene.poll().expect("the feed is the same");
+    assert!(scene.publishers[0].port.has_subscriber(Stream::Messages));
+    scene.publishers[0].port.send(Stream::Messages, scene.publishers[0].session_id, &old);
+    scene.chatter(5, true);
+    scene.run(5_000);
+    assert!(scene.has_caught_up());
     scene.assert_complete();
 }
 
