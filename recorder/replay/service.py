@@ -459,6 +459,7 @@ class ReplayService(Closeable):
         reason.
         """
         roles_by_key = self._roles_by_key.get(request.user or "", {})
+        follower.is_query = not isinstance(request, FollowRequest)
         follower.key = next((key for key in roles_by_key if has_valid_proof(request, follower.nonce, key)), None)
         if self._refuses_all:
             follower.end(FollowEnd.DENIED)
@@ -474,7 +475,7 @@ class ReplayService(Closeable):
         elif isinstance(request, RepliesRequest) and not roles_by_key[follower.key] & REQUESTER_ROLES:
             self._throttled_log.warning("a follower was refused: it lacks the role `publish`", user=request.user)
             follower.end(FollowEnd.NOT_ALLOWED)
-        elif not self._has_slot_for(request.user or ""):
+        elif not self._has_slot_for(request.user or "", is_query=follower.is_query):
             follower.end(FollowEnd.TOO_MANY)
         else:
             return True
@@ -488,8 +489,9 @@ class ReplayService(Closeable):
             self._context.committer.collect()
             follower.begin(request, self._config.journal, self._event_log, self._cluster_id, attributed=attributed)
 
-    def _has_slot_for(self, user: str) -> bool:
-        active_users = [follower.user for follower in self._followers.values() if follower.is_following]
+    def _has_slot_for(self, user: str, *, is_query: bool) -> bool:
+        """Queries have their own slots. Streams never end, and so would keep sessions from their missed events."""
+        active_users = [it.user for it in self._followers.values() if it.is_following and it.is_query == is_query]
         return has_slot_for(user, active_users, self._config.followers_max)
 
     def _remove(self, session_id: int) -> None:

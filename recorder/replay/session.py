@@ -102,6 +102,8 @@ class ReplaySession:
         self._quota = SendQuota(bytes_per_s, STALLED_S)
         self._sweep_bytes = int(bytes_per_s * SWEEP_INTERVAL_S)
         self._source: ServedSource | Response | None = None
+        self.is_query = False
+        """True if its last request was a query, not a stream."""
         self._queue: deque[bytes] = deque()
         self._idle_s, self._checked_at = 0.0, time.monotonic()
         self._position_sent_at = 0.0

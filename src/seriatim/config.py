@@ -381,7 +381,7 @@ class RecorderConfig:
         users: Other users; those with the role `observe` may follow.
         listen_beyond_loopback: Allow request and response channels on addresses other than loopback.
         follower_bytes_per_s: Rate limit per follower.
-        followers_max: Maximum number of concurrent followers.
+        followers_max: Maximum number of concurrent followers, and that of concurrent queries.
         segment_bytes: Size of an event log segment.
         snapshot_every: Commands between snapshots, which are written to the journal's directory for a node to start
             from; 0 for none. The default adapts to the size of the snapshots and of the commands.

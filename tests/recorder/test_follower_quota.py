@@ -7,16 +7,18 @@ import pytest
 
 import seriatim
 from seriatim.auth.users import User
-from seriatim.config import IPC, RecorderConfig
+from seriatim.client._instruments import instruments
+from seriatim.config import IPC, ClientConfig, RecorderConfig
 from seriatim.errors import FollowRefused
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.schemas import FollowEnd, Roles
 from tests.recorder.recorder_help import recording
+from tests.waiting import TIMEOUT_S
 
 pytestmark = pytest.mark.system
 
 
-def test_one_observer_leaves_slots_for_others_and_the_operator(recorded: Path, tmp_path: Path, aeron_dir: str):
+def test_one_observer_leaves_slots_for_others_the_operator_and_queries(recorded: Path, tmp_path: Path, aeron_dir: str):
     users = tuple(User(name, name.encode(), Roles.OBSERVE) for name in ("eye", "ear"))
     config = RecorderConfig(
         journal=recorded / "journal",
@@ -40,4 +42,5 @@ def test_one_observer_leaves_slots_for_others_and_the_operator(recorded: Path, t
             with pytest.raises(FollowRefused) as refused:
                 fill(user, key)
             assert refused.value.reason == FollowEnd.TOO_MANY
+        assert len(instruments(ClientConfig(aeron_dir=aeron_dir, user="eye", key=b"eye", timeout_s=TIMEOUT_S)))
     assert slots == {"eye": 8, "ear": 4, "": 4}

@@ -41,7 +41,11 @@ impl ReadError {
     }
 
     pub(crate) fn query_refused(what: &str, reason: FollowEnd) -> Self {
-        Self::Refused { reason, message: format!("a recorder refused to serve {what}: {}", snake_case(reason)) }
+        let advice = match reason {
+            FollowEnd::TooMany => "; run fewer queries at once",
+            _ => "",
+        };
+        Self::Refused { reason, message: format!("a recorder refused to serve {what}: {}{advice}", snake_case(reason)) }
     }
 
     pub(crate) fn truncated(seq: u64, first_seq: u64) -> Self {
