@@ -24,7 +24,7 @@ from seriatim.aeron.errors import (
     last_error,
 )
 from seriatim.aeron.idle import idle_arguments
-from seriatim.aeron.liveness import DriverLock, is_dir_in_use
+from seriatim.aeron.liveness import DriverLock, is_dir_in_use, remove_dead
 from seriatim.aeron.logs import CncFile, ErrorRecord, LossRecord
 
 _AGENTS = ("conductor", "sender", "receiver", "sharednetwork", "shared")
@@ -206,7 +206,8 @@ class MediaDriver:
 
 def _fresh_dir() -> str:
     parent = "/dev/shm" if os.access("/dev/shm", os.W_OK) else tempfile.gettempdir()
-    return tempfile.mkdtemp(prefix="aeron-seriatim-", dir=parent)
+    remove_dead(parent, prefix := "aeron-seriatim-")
+    return tempfile.mkdtemp(prefix=prefix, dir=parent)
 
 
 def _check_dir(path: str, driver_timeout_ms: int) -> None:

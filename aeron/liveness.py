@@ -8,6 +8,7 @@ that shares the directory, that id is unused or belongs to another process.
 import fcntl
 import os
 import pwd
+import shutil
 from contextlib import suppress
 from pathlib import Path
 
@@ -53,6 +54,14 @@ def has_ended(path: str, timeout_ms: int) -> bool:
         with suppress(DriverDeniedError):
             return not is_driver_active(path, timeout_ms)
     return is_locked is False
+
+
+def remove_dead(parent: str, prefix: str) -> None:
+    """Remove this user's directories with this prefix whose drivers were killed, because they hold memory."""
+    for path in Path(parent).glob(f"{prefix}*"):
+        with suppress(OSError):
+            if path.lstat().st_uid == os.geteuid() and _is_locked(str(path)) is False:
+                shutil.rmtree(path)
 
 
 def check_access(path: str) -> bool:

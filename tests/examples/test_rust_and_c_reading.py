@@ -3,9 +3,11 @@
 import os
 import re
 import shutil
+import signal
 import subprocess
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from decimal import Decimal
 from pathlib import Path
 from typing import Any
@@ -21,7 +23,7 @@ from tests.bus.bus_help import instrument
 from tests.bus.funded_market import funded_market
 from tests.examples.c_library import ROOT, CClient, Failure, Library, build
 from tests.recorder.subscriber_help import echoing, take
-from tests.waiting import TIMEOUT_S
+from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = [pytest.mark.system, pytest.mark.timeout(2_400)]  # a plain `pytest` may have to compile the clients
 TIMEOUT_NS = int(TIMEOUT_S * 1e9)
@@ -120,6 +122,29 @@ def test_a_long_outage_is_an_error_after_which_nothing_is_lost(library: Library,
             querying.get("instruments", "size_t", library.ffi.NULL, 0)
         venue.start()
         assert subscription.receive()[0] == seq
+
+
+def test_a_waiting_subscription_refuses_other_threads_and_gets_no_signals(library: Library, venue: SupervisedVenue):
+    def is_refused() -> bool:
+        try:
+            subscription.get("subscription_position", "SeriatimLogPosition")
+        except Failure as failure:
+            return "one thread at a time" in str(failure)
+        return False
+
+    def receive() -> tuple[Any, ...] | None:
+        with suppress(Failure):  # the other thread's call may be the first
+            return subscription.receive()
+
+    with subscribed(library, "NOW", "news", aeron_dir=venue.aeron_dir) as subscription, ThreadPoolExecutor(1) as pool:
+        receiving = pool.submit(wait_for, receive)
+        wait_for(is_refused)
+        statuses = [path.read_text() for path in Path("/proc/self/task").glob("*/status")]
+        masks = [re.search(r"SigBlk:\s(\w+)", status)[1] for status in statuses if "seriatim-client" in status]
+        assert {int(mask, 16) >> signal.SIGTERM - 1 & 1 for mask in masks} == {1}
+        with Client(config_of(venue)) as client:
+            seq = client.publish("news", b"")
+        assert receiving.result()[0] == seq
 
 
 def test_requests_of_many_threads_get_their_own_replies(library: Library, venue: SupervisedVenue):

@@ -12,6 +12,7 @@ pub mod publication_waker;
 pub mod resolver;
 pub mod route;
 pub mod sender_parking;
+pub mod signals;
 pub mod sys;
 pub mod wakeup_fd;
 pub mod wakeup_fifo;

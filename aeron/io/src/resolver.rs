@@ -3,7 +3,9 @@
 //! A name's addresses take turns until one responds (RFC 1123, 2.3).
 
 use crate::route::{Route, has_names};
+use crate::signals::without_signals;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::thread::Builder;
 use std::time::{Duration, Instant};
 
 /// Time for which a new connection waits for a lookup, before it uses the last known address.
@@ -80,7 +82,7 @@ impl Resolver {
         let look_up = move || this.finish(Route::find_all(&this.channel));
         if !has_names(&self.channel) {
             look_up();
-        } else if let Err(error) = std::thread::Builder::new().name("seriatim-lookup".into()).spawn(look_up) {
+        } else if let Err(error) = without_signals(|| Builder::new().name("seriatim-lookup".into()).spawn(look_up)) {
             self.finish(Err(format!("cannot start a thread for a name lookup: {error}")));
         }
     }

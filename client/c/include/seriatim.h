@@ -562,8 +562,8 @@ typedef struct SeriatimClient SeriatimClient;
 // `seriatim_receiver_poll` and in the waits. One thread at a time may use a receiver: an overlapping call fails.
 typedef struct SeriatimReceiver SeriatimReceiver;
 
-// Receives each message of some topics once, in log order, also through failovers. Calls of several threads take
-// turns.
+// Receives each message of some topics once, in log order, also through failovers. One thread at a time may use
+// it: an overlapping call fails. To stop that thread, let it check a flag between short waits.
 typedef struct SeriatimSubscription SeriatimSubscription;
 
 // The last event of its session that a program has, together with all before it.

@@ -8,11 +8,11 @@ use crate::publish::{SeriatimKey, read_key, required_text};
 use seriatim_client::{Error, LogPosition, Message, Start, Subscription};
 use std::ffi::{c_char, c_void};
 use std::ptr::null_mut;
-use std::sync::{Mutex, MutexGuard};
+use std::sync::{Mutex, MutexGuard, TryLockError};
 use std::time::Duration;
 
-/// Receives each message of some topics once, in log order, also through failovers. Calls of several threads take
-/// turns.
+/// Receives each message of some topics once, in log order, also through failovers. One thread at a time may use
+/// it: an overlapping call fails. To stop that thread, let it check a flag between short waits.
 pub struct SeriatimSubscription(Mutex<Subscription>);
 
 /// A published message with its position in the log.
@@ -167,7 +167,12 @@ pub unsafe extern "C" fn seriatim_request(
 
 impl SeriatimSubscription {
     fn lock(&self) -> Result<MutexGuard<'_, Subscription>, Error> {
-        self.0.lock().map_err(|_| Error::System("this subscription has failed with a panic; report it".into()))
+        self.0.try_lock().map_err(|error| match error {
+            TryLockError::WouldBlock => {
+                Error::InvalidArgument("another call is using this subscription; use one thread at a time".into())
+            }
+            TryLockError::Poisoned(_) => Error::System("this subscription has failed with a panic; report it".into()),
+        })
     }
 }
 

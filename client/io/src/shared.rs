@@ -9,6 +9,7 @@ mod waiting;
 use crate::checked_lock::{self, Entered};
 use crate::transport::{AeronTransport, Channels};
 use aeron_io::conductor::BroadcastParker;
+use aeron_io::signals::without_signals;
 use client::config::{Config, MS_NS};
 use client::error::Error;
 use client::link::{Link, QUIET_INTERVAL_NS};
@@ -134,7 +135,7 @@ impl SharedLink {
         }
         let (shared, generation) = (Arc::downgrade(&self.0), link.0.generation);
         let conductor = std::thread::Builder::new().name("seriatim-client".into());
-        let spawned = conductor.spawn(move || run_conductor(&shared, generation));
+        let spawned = without_signals(|| conductor.spawn(move || run_conductor(&shared, generation)));
         spawned.map_err(|error| Error::System(format!("cannot start the client's thread: {error}")))?;
         link.open(self.now_ns());
         link.do_work(self.now_ns());

@@ -4,6 +4,7 @@ mod folder;
 #[path = "../../../native/src/aeron/driver.rs"]
 mod wakeups;
 
+use aeron_io::signals::without_signals;
 use aeron_io::sys::{aeron_driver_context_close, aeron_driver_context_t, aeron_driver_t, seriatim_driver_close};
 use client::error::Error;
 use client_io::last_error;
@@ -55,6 +56,10 @@ impl MediaDriver {
     /// [`Error::InvalidArgument`].
     pub fn launch(dir: Option<&Path>) -> Result<Self, Error> {
         let folder = dir.map_or_else(Folder::private, Folder::named)?;
+        without_signals(|| Self::start(folder))
+    }
+
+    fn start(folder: Folder) -> Result<Self, Error> {
         let mut driver = Self { raw: null_mut(), context: null_mut(), folder };
         // SAFETY: each call runs only if the ones before it have succeeded, and the context copies the strings.
         let is_ready = unsafe {

@@ -8,6 +8,7 @@ use super::streams::Streams;
 use crate::aeron_client::AeronClient;
 use crate::stream_pair::{RequestChannels, refusal, response_stream_id};
 use aeron_io::counters::Counters;
+use aeron_io::signals::without_signals;
 use aeron_io::wakeup_fd::WakeupFd;
 use marketdata::reader::books::Batch;
 use marketdata::reader::transport::{Refusal, Requests, Status, Stream, Subscription, Transport};
@@ -34,7 +35,8 @@ impl FeedTransport {
     pub(super) fn connect(aeron_dir: &Path, wakeup: Arc<WakeupFd>) -> Result<Self, ConnectError> {
         let transport = Self(Arc::new(Driver::connect(aeron_dir, wakeup).map_err(ConnectError::NoDriver)?));
         let driver = Arc::clone(&transport.0);
-        let spawned = std::thread::Builder::new().name("seriatim-feed".into()).spawn(move || driver.run());
+        let thread = std::thread::Builder::new().name("seriatim-feed".into());
+        let spawned = without_signals(|| thread.spawn(move || driver.run()));
         spawned.map_err(|error| ConnectError::System(format!("cannot start the receiver's thread: {error}")))?;
         Ok(transport)
     }

@@ -9,12 +9,14 @@ use std::fs::{self, File};
 use std::io::{self, ErrorKind};
 use std::os::fd::AsRawFd;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::process;
 use std::sync::{Mutex, Once, PoisonError};
 
 const CNC_FILE: &str = "cnc.dat";
 const LOCK_FILE: &str = "driver.lock";
+const PRIVATE_PREFIX: &str = "aeron-seriatim-";
 /// Aeron builds file names below the directory in buffers of 384 bytes.
 const PATH_BYTES_MAX: usize = 300;
 /// Heartbeat age up to which a driver without a lock file, such as Aeron's own, counts as alive: Aeron's default.
@@ -120,8 +122,21 @@ fn remove_private(private: &mut Vec<(PathBuf, u32)>, only: Option<&Path>) {
     private.extract_if(.., is_selected).for_each(|(path, _)| _ = fs::remove_dir_all(path));
 }
 
+/// Removes the private directories of killed processes, because they hold memory.
+fn remove_dead(parent: &Path) {
+    let entries = fs::read_dir(parent).into_iter().flatten().flatten();
+    for entry in entries.filter(|entry| entry.file_name().as_bytes().starts_with(PRIVATE_PREFIX.as_bytes())) {
+        // SAFETY: `geteuid` has no preconditions.
+        let is_own = entry.metadata().is_ok_and(|it| it.is_dir() && it.uid() == unsafe { libc::geteuid() });
+        if is_own && File::open(entry.path().join(LOCK_FILE)).and_then(|file| try_lock(&file, libc::LOCK_SH)).is_ok() {
+            _ = fs::remove_dir_all(entry.path());
+        }
+    }
+}
+
 fn create_in(parent: &Path) -> io::Result<PathBuf> {
-    let mut template = parent.join("aeron-seriatim-XXXXXX\0").into_os_string().into_vec();
+    remove_dead(parent);
+    let mut template = parent.join(format!("{PRIVATE_PREFIX}XXXXXX\0")).into_os_string().into_vec();
     // SAFETY: the template is writable and NUL-terminated.
     if unsafe { libc::mkdtemp(template.as_mut_ptr().cast()) }.is_null() {
         return Err(io::Error::last_os_error());
