@@ -34,7 +34,7 @@ const GAP_ORDINALS: u64 = 1 << 40;
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Position {
     /// The last numbered event before this one.
-    before: LastEvent,
+    pub before: LastEvent,
     /// A key that orders all rows of the queue.
     ordinal: u64,
 }

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.OptionalLong;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.locks.LockSupport;
 import java.util.stream.IntStream;
 import seriatim.client.*;
 import seriatim.client.SeriatimException.*;
@@ -56,6 +57,23 @@ public final class Reading extends Scenario {
         }
     }
 
+    void theLastEventCountsOnlyCompletedFutures() throws Exception {
+        try (Client client = connect()) {
+            long first = client.lastEvent().number();
+            List<CompletableFuture<Long>> futures = new ArrayList<>();
+            for (int index = 0; index < 200; index++) {
+                futures.add(client.publishAsync("slow", bytes(index)));
+                futures.get(index).thenRun(() -> LockSupport.parkNanos(1_000_000));
+            }
+            while (!futures.stream().allMatch(CompletableFuture::isDone)) {
+                long counted = client.lastEvent().number() - first;
+                // A future counts just before it is done.
+                assert counted <= futures.stream().filter(CompletableFuture::isDone).count() + 1 : counted;
+            }
+            equal(client.lastEvent().number() - first, 200);
+        }
+    }
+
     void anInstanceProvesAPosition() throws Exception {
         Client first = connect();
         first.publish("news", bytes("a"));
@@ -74,7 +92,9 @@ public final class Reading extends Scenario {
         try (Client client = connect()) {
             long[] seqs = {client.publish(topic, bytes("a")), client.publish("other", bytes("b")),
                 client.publish(topic, bytes("c"))};
-            Subscription news = Subscription.open(config(), Start.BEGINNING, "unused", topic);
+            fails(IllegalArgumentException.class, "surrogate", () -> client.publish("a\ud83d", bytes("d")));
+            fails(IllegalArgumentException.class, "not -1", () -> Start.seq(-1));
+            Subscription news = Subscription.open(config(), Start.BEGINNING, "unused", "\ud83d\ude00", topic);
             Message a = news.receive(TIMEOUT);
             equal(List.of(a.seq(), a.topic(), text(a), a.session(), a.user(), a.replyTo()),
                     List.of(seqs[0], topic, "a", client.session(), "operator", 0));

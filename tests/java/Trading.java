@@ -3,6 +3,9 @@ import static seriatim.client.EventKind.ACCEPTED;
 import static seriatim.client.EventKind.ACCEPTED_EXTENDED;
 import static seriatim.client.EventKind.FILLED;
 
+import java.lang.ref.WeakReference;
+import java.net.URL;
+import java.net.URLClassLoader;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -384,6 +387,42 @@ public final class Trading extends Scenario {
         timeout.orTimeout(0, TimeUnit.SECONDS);
         waitFor(timeout::isDone);
         assert close.getAsBoolean() && get(onTimer);
+    }
+
+    void aDriverRunsUntilItIsAsked() throws Exception {
+        try (MediaDriver driver = MediaDriver.launch()) {
+            ask(driver.dir().toString());
+        }
+    }
+
+    /** An application of a container, which has its own copy of the library. */
+    public static final class Application extends Scenario {
+        public void accept(Map<String, String> given) throws Exception {
+            settings.putAll(given);
+            try (Client client = connect()) {
+                get(client.publishAsync("deployed", new byte[0]));
+            }
+        }
+    }
+
+    void aClosedClientLetsItsClassLoaderGo() throws Exception {
+        WeakReference<ClassLoader> loader = deploy();
+        waitFor(() -> {
+            System.gc();
+            return loader.get() == null;
+        });
+    }
+
+    private WeakReference<ClassLoader> deploy() throws Exception {
+        List<URL> urls = new ArrayList<>();
+        for (String entry : System.getProperty("java.class.path").split(":")) {
+            urls.add(Path.of(entry).toUri().toURL());
+        }
+        try (var loader = new URLClassLoader(urls.toArray(URL[]::new), ClassLoader.getPlatformClassLoader())) {
+            Class<?> application = loader.loadClass(Application.class.getName());
+            application.getMethod("accept", Map.class).invoke(application.getConstructor().newInstance(), settings);
+            return new WeakReference<>(loader);
+        }
     }
 
     void aForgottenClientIsClosedAndLetsTheJvmExit() throws Exception {

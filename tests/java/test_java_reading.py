@@ -86,6 +86,11 @@ def test_every_reader_learns_of_a_restore(tmp_path: Path):
             assert program.finish() == []
 
 
+def test_the_last_event_counts_only_completed_futures(venue: SupervisedVenue):
+    with start("theLastEventCountsOnlyCompletedFutures", venue.aeron_dir) as program:
+        assert program.finish() == []
+
+
 def test_an_instance_proves_a_position(venue: SupervisedVenue):
     with start("anInstanceProvesAPosition", venue.aeron_dir) as program:
         assert program.finish() == []

@@ -9,7 +9,7 @@ import pytest
 
 from seriatim import Client
 from seriatim._transport.drivers import start_driver
-from seriatim.aeron import DriverActiveError, is_driver_active
+from seriatim.aeron import DriverActiveError, MediaDriver, is_driver_active
 from seriatim.auth.keys import write_key
 from seriatim.engine import EventKind
 from seriatim.tools.keygen import write_tls_files
@@ -117,6 +117,27 @@ def test_a_forgotten_client_is_closed_and_a_forgotten_driver_leaves_no_files(sta
         [driver] = program.finish()
     assert re.search(r"/aeron-seriatim-\w+$", driver)
     assert not Path(driver).exists()
+
+
+def test_the_next_launch_removes_the_directory_of_a_killed_driver(start: Start):
+    def launch_in_java() -> None:
+        with start("aDriverRunsUntilItIsAsked") as program:
+            program.line()
+            program.send()
+            program.finish()
+
+    for launch in launch_in_java, lambda: MediaDriver().close():
+        with start("aDriverRunsUntilItIsAsked") as killed:
+            folder = Path(killed.line())
+            launch()
+            assert folder.exists()
+        launch()
+        assert not folder.exists()
+
+
+def test_a_closed_client_lets_its_class_loader_go(start: Start):
+    with start("aClosedClientLetsItsClassLoaderGo") as program:
+        assert program.finish() == []
 
 
 def test_its_own_driver_reaches_the_node_over_tls_and_serves_python(start: Start, node: SupervisedNode, tmp_path: Path):

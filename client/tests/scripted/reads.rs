@@ -61,8 +61,9 @@ fn record(seqs: std::ops::Range<u64>, events: &[(u64, u32)], rows_left: u32) -> 
 /// Responds to the last state query.
 pub(super) fn report(node: &SharedWire, seq: u64) {
     let id = *requests(node, logon_codec::SBE_TEMPLATE_ID).last().expect("a state query");
-    let report =
-        |it: &mut [u8]| message!(state_report_codec::StateReportEncoder, it, |it| it.correlation_id(id).seq(seq));
+    let report = |it: &mut [u8]| {
+        message!(state_report_codec::StateReportEncoder, it, |it| it.correlation_id(id).seq(seq).epoch(1).time(7))
+    };
     send(node, [encoded(64, report)]);
 }
 
@@ -252,7 +253,8 @@ fn the_nodes_state_arrives_behind_any_number_of_unread_events() {
     send(&node, vec![cancelled(1, 0).repeat(1_000); 20]);
     let id = script.start(Read::state("the test".into(), [0; 16], SECOND_NS));
     report(&node, 5);
-    assert_eq!(script.output(id), Ok(Some(Output::State(NodeState { seq: 5, instrument: 0, matches: Some(0) }))));
+    let state = NodeState { seq: 5, instrument: 0, matches: Some(0), stamp: Some((1, 7)) };
+    assert_eq!(script.output(id), Ok(Some(Output::State(state))));
     assert_eq!(script.poll(slot).unwrap().len(), 20_000);
 }
 

@@ -246,7 +246,8 @@ fn sessions() -> Vec<Vector> {
         vector!(resend_codec::Resend, ResendEncoder, ResendDecoder, { correlation_id: 7_u64, copies: Boolean::True }),
         vector!(state_query_codec::StateQuery, StateQueryEncoder, StateQueryDecoder, { symbol: b"OAK\0\0\0\0\0\0\0\0\0\0\0\0\0" }),
         vector!(state_report_codec::StateReport, StateReportEncoder, StateReportDecoder, {
-            correlation_id: 7_u64, seq: 90_u64, instrument: 3, count: 1, epoch: 2, time: 1_000_i64,
+            correlation_id: 7_u64, seq: 90_u64, instrument: 3, count: 1, epoch: 2,
+            time (time_opt): Some(1_000_i64),
         }),
         vector!(open_session_codec::OpenSession, OpenSessionEncoder, OpenSessionDecoder, {
             session: 9, session_epoch: 2, instance: 77_u64, user: b"desk\0\0\0\0\0\0\0\0\0\0\0\0", roles: seriatim::roles::Roles(5),

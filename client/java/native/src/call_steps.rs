@@ -5,6 +5,7 @@ use crate::wire::Writer;
 use client::reader::ReadId;
 use client::wait::Wait;
 use client_io::shared::Guard;
+use seriatim_client::LastEvent;
 
 /// A kind of wait.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -41,6 +42,11 @@ pub trait Call: Send {
 
     /// Does what is possible without waiting.
     fn step(&mut self, link: &mut Guard, now_ns: i64) -> Result<Step, Failure>;
+
+    /// After the last step: the event before the first one that the result holds, if it has any.
+    fn event_before(&self) -> Option<LastEvent> {
+        None
+    }
 
     /// Leaves the call's events to the next poll. Returns a sentence about what it has sent.
     fn abandon(&mut self, link: &mut Guard) -> String;

@@ -5,7 +5,7 @@ use crate::failure::Failure;
 use crate::lanes::{Lanes, report};
 use crate::wire::Writer;
 use client_io::shared::{Guard, SharedLink};
-use seriatim_client::Error;
+use seriatim_client::{Client, Error, LastEvent};
 use std::fs::File;
 use std::io::{Read, Write};
 use std::os::fd::{AsRawFd, FromRawFd, RawFd};
@@ -49,6 +49,7 @@ impl Calls {
         }
         let mut call = begin(&mut link, now_ns)?;
         if state.lanes.first(call.lane()).is_none() && report(id, call.step(&mut link, now_ns), &mut results) {
+            state.lanes.undelivered.insert(id, call.event_before());
             return Ok(results);
         }
         if state.lanes.first(call.lane()).is_none() {
@@ -67,6 +68,17 @@ impl Calls {
         self.publish(&state);
         state.wake();
         Ok(text)
+    }
+
+    /// Takes note that the program has the result of a call.
+    pub fn on_delivered(&self, id: u64) {
+        self.lock().lanes.undelivered.remove(id);
+    }
+
+    /// Returns the last event up to which the program has every event.
+    pub fn last_event(&self, client: &Client) -> Result<LastEvent, Error> {
+        let state = self.lock();
+        Ok(state.lanes.undelivered.limit(client.last_event()?))
     }
 
     /// Lets the waiting thread end the remaining calls, after the link was closed.

@@ -2,6 +2,7 @@
 
 use crate::call_steps::{Call, Lane, Step};
 use crate::failure::Failure;
+use crate::undelivered::Undelivered;
 use crate::wire::Writer;
 use client_io::shared::Guard;
 use std::collections::{BTreeMap, BTreeSet};
@@ -32,6 +33,7 @@ pub struct Lanes {
     /// The ids of the reads, by the time at which they are due.
     timers: BTreeSet<(i64, u64)>,
     woken: Woken,
+    pub undelivered: Undelivered,
 }
 
 impl Lanes {
@@ -93,7 +95,9 @@ impl Lanes {
         let Some(mut call) = self.remove(id) else { return false };
         let (lane, step) = (call.lane(), call.step(link, now_ns));
         let has_progress = !matches!(step, Ok(Step::Waits)) || call.lane() != lane;
-        if !report(id, step, results) {
+        if report(id, step, results) {
+            self.undelivered.insert(id, call.event_before());
+        } else {
             self.insert(id, call, link, now_ns);
         }
         has_progress

@@ -23,4 +23,5 @@ mod receiver;
 mod sending;
 mod session;
 mod subscription;
+mod undelivered;
 mod wire;

@@ -9,7 +9,7 @@ use client::link::Slot;
 use client::publish::{Batch, Response, TimedKey, acknowledged};
 use client::wait::{Goal, Wait};
 use client_io::shared::Guard;
-use seriatim_client::{Error, EventRow, Key, PublishError, PublishIncomplete};
+use seriatim_client::{Error, EventRow, Key, LastEvent, PublishError, PublishIncomplete};
 use std::time::Duration;
 
 /// The start of a call: its session, its timeout and the time.
@@ -62,11 +62,12 @@ pub struct Command {
     wait: Wait,
     body: Vec<u8>,
     wanted: Wanted,
+    event_before: Option<LastEvent>,
 }
 
 impl Command {
     pub fn new(start: Start, body: Vec<u8>, wanted: Wanted) -> Self {
-        Self { start, wait: start.wait(Goal::capacity_for(start.slot, &body)), body, wanted }
+        Self { start, wait: start.wait(Goal::capacity_for(start.slot, &body)), body, wanted, event_before: None }
     }
 
     pub fn publish(start: Start, topic: &str, arguments: &mut Reader) -> Result<Self, PublishError> {
@@ -80,7 +81,7 @@ impl Command {
             return Err(Error::InvalidArgument(format!("the session has sent no command number {number}")));
         }
         let wait = start.wait(Goal::Outcome(start.slot, link.reserve_outcome(start.slot, number)));
-        Ok(Self { start, wait, body: Vec::new(), wanted: Wanted::Events })
+        Ok(Self { start, wait, body: Vec::new(), wanted: Wanted::Events, event_before: None })
     }
 
     fn reservation(&self) -> Option<Reservation> {
@@ -101,11 +102,14 @@ impl Command {
         Ok(Step::Waits)
     }
 
-    fn take(&self, link: &mut Guard, reservation: Reservation) -> Result<Step, Failure> {
+    fn take(&mut self, link: &mut Guard, reservation: Reservation) -> Result<Step, Failure> {
         let (mut rows, mut response) = (Writer::default(), None);
-        link.take_reserved(self.start.slot, reservation, |row, _| match self.wanted {
-            Wanted::Seq => response = response.or(Response::of(row).map(|_| *row)),
-            _ => rows.0.extend_from_slice(bytes_of(row)),
+        link.take_reserved(self.start.slot, reservation, |row, position| {
+            self.event_before.get_or_insert(position.before);
+            match self.wanted {
+                Wanted::Seq => response = response.or(Response::of(row).map(|_| *row)),
+                _ => rows.0.extend_from_slice(bytes_of(row)),
+            }
         });
         if let Wanted::Seq = self.wanted {
             let (seq, is_new) = acknowledged(response.as_ref())?;
@@ -126,6 +130,10 @@ impl Call for Command {
 
     fn wait(&self) -> Wait {
         self.wait
+    }
+
+    fn event_before(&self) -> Option<LastEvent> {
+        self.event_before
     }
 
     fn step(&mut self, link: &mut Guard, now_ns: i64) -> Result<Step, Failure> {

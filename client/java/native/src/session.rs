@@ -69,8 +69,16 @@ extern "system" fn Java_seriatim_client_Session_instance(env: Env, _: This, sess
 #[unsafe(no_mangle)]
 extern "system" fn Java_seriatim_client_Session_lastEvent(env: Env, _: This, session: Address<Session>) -> Bytes {
     env.guarded(|| {
-        let last = session.get().client.last_event()?;
+        let last = session.get().calls.last_event(&session.get().client)?;
         Ok(env.array(&Writer::default().number(last.number).number(last.epoch.into()).0))
+    })
+}
+
+#[unsafe(no_mangle)]
+extern "system" fn Java_seriatim_client_Session_delivered(env: Env, _: This, session: Address<Session>, id: i64) {
+    env.guarded(|| {
+        session.get().calls.on_delivered(id as u64);
+        Ok(())
     })
 }
 

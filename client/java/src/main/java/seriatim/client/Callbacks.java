@@ -3,7 +3,6 @@ package seriatim.client;
 import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.concurrent.Executor;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 
@@ -13,8 +12,13 @@ import java.util.concurrent.TimeUnit;
  */
 final class Callbacks implements Executor {
     /** Not the JDK's timer, because that runs the callbacks of {@code orTimeout}, which may wait for this class. */
-    private static final ScheduledExecutorService TIMER =
+    private static final ScheduledThreadPoolExecutor TIMER =
             new ScheduledThreadPoolExecutor(1, task -> Threads.daemon("seriatim-timer", task));
+
+    static {
+        TIMER.setKeepAliveTime(Threads.IDLE_S, TimeUnit.SECONDS);
+        TIMER.allowCoreThreadTimeOut(true);
+    }
 
     private final Queue<Runnable> queue = new ArrayDeque<>();
     /** Identifies the thread that may take the next task; null if there is none. */

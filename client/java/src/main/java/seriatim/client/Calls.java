@@ -150,6 +150,8 @@ final class Calls {
                     throw Failures.onThisThread(failure);
                 }
                 return result.join();
+            } finally {
+                session.delivered(session.address, id);
             }
         }
 
@@ -208,6 +210,7 @@ final class Calls {
 
             private void settle() {
                 Throwable failure = result.handle((value, thrown) -> thrown).join();
+                session.delivered(session.address, id); // first, because the callbacks may store the last event
                 if (failure == null) {
                     super.complete(result.join());
                 } else if (!result.isCancelled()) {

@@ -61,7 +61,10 @@ public final class Client implements AutoCloseable {
         return session.instance(session.address);
     }
 
-    /** Returns the last event up to which the program has every event; see {@link Config#lastEvent}. */
+    /**
+     * Returns the last event up to which the program has every event; see {@link Config#lastEvent}. The events of a
+     * future count once it completes.
+     */
     public LastEvent lastEvent() {
         Wire.Reader in = new Wire.Reader(session.lastEvent(session.address));
         return new LastEvent(in.number(), in.integer());

@@ -1,7 +1,5 @@
 package seriatim.client;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import java.time.Duration;
 
 /** An idempotency key. The venue remembers it within the session, by default for a day or as its operator has set. */
@@ -18,7 +16,7 @@ public final class Key {
 
     /** Returns the key that the other clients derive from this text. */
     public static Key of(String text) {
-        return new Key(true, text.getBytes(UTF_8), null);
+        return new Key(true, Wire.utf8(text), null);
     }
 
     /** Returns the key that the other clients derive from these bytes. */

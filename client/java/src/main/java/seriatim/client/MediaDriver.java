@@ -21,7 +21,10 @@ public final class MediaDriver implements AutoCloseable {
         this.dir = Path.of(new String(dir(address), UTF_8));
     }
 
-    /** Starts a driver in a new directory in shared memory, which is removed at the latest when the JVM exits. */
+    /**
+     * Starts a driver in a new directory in shared memory, which is removed at the latest when the JVM exits. That of a
+     * killed JVM is removed by the next launch.
+     */
     public static MediaDriver launch() {
         return new MediaDriver(null);
     }

@@ -15,8 +15,8 @@ import java.util.Locale;
 
 /** Loads the native library, and reads the layout of its rows. */
 final class Native {
-    /** Frees the native half of an object that has become unreachable. */
-    static final Cleaner CLEANER = Cleaner.create(task -> Threads.daemon("seriatim-cleaner", task));
+    /** Frees the native half of an object that has become unreachable. The JDK's own thread pins no class loader. */
+    static final Cleaner CLEANER = Cleaner.create();
 
     private static final String LIBRARY = "libseriatim_java.so";
     /** The longest timeout, 36 years. Sums of a few do not overflow. */

@@ -1,7 +1,5 @@
 package seriatim.client;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
@@ -115,7 +113,7 @@ public final class Receiver implements AutoCloseable {
 
     /** Returns the instrument that has this symbol now. Amending an instrument changes its id. */
     public Optional<InstrumentState> find(String symbol) {
-        return new Wire.Reader(find(address, symbol.getBytes(UTF_8))).optional(InstrumentState::read);
+        return new Wire.Reader(find(address, Wire.utf8(symbol))).optional(InstrumentState::read);
     }
 
     /** Disconnects, and frees the books. A second call does nothing. */

@@ -25,6 +25,8 @@ final class Session {
 
     native byte[] lastEvent(long address);
 
+    native void delivered(long address, long id);
+
     native int send(long address, ByteBuffer commands, int from, int to);
 
     native int poll(long address, ByteBuffer events);

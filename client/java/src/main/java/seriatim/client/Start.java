@@ -18,6 +18,9 @@ public final class Start {
 
     /** Returns the first message with this seq or a later one. */
     public static Start seq(long seq) {
+        if (seq < 0) {
+            throw new IllegalArgumentException("the first seq is 1, not " + seq);
+        }
         return new Start(out -> out.text("seq").number(seq));
     }
 

@@ -3,14 +3,20 @@ package seriatim.client;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
-import java.util.concurrent.Executors;
+import java.util.concurrent.SynchronousQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /** The library's threads. All are daemons, so none keeps the JVM alive. */
 final class Threads {
+    /** Time after which an idle thread ends, so that a container can unload the library. */
+    static final long IDLE_S = 5;
     /** Runs each task at once, on an idle thread or a new one. */
-    static final Executor POOL = Executors.newCachedThreadPool(task -> daemon("seriatim-worker", task));
+    static final Executor POOL = new ThreadPoolExecutor(
+            0, Integer.MAX_VALUE, IDLE_S, TimeUnit.SECONDS, new SynchronousQueue<>(),
+            task -> daemon("seriatim-worker", task));
 
     private Threads() {}
 

@@ -21,6 +21,16 @@ final class Wire {
         return ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
     }
 
+    /** Encodes a text. {@code getBytes} would replace half of a surrogate pair, and so make different texts equal. */
+    static byte[] utf8(String text) {
+        byte[] bytes = text.getBytes(UTF_8);
+        if (text.codePoints().anyMatch(point -> Character.getType(point) == Character.SURROGATE)) {
+            throw new IllegalArgumentException(
+                    "the text " + new String(bytes, UTF_8) + " has half of a surrogate pair; cut it between characters");
+        }
+        return bytes;
+    }
+
     static final class Writer {
         private ByteBuffer buffer = wrap(new byte[160]);
 
@@ -39,7 +49,7 @@ final class Wire {
         }
 
         Writer text(String text) {
-            return bytes(text.getBytes(UTF_8));
+            return bytes(utf8(text));
         }
 
         <T> Writer list(Collection<T> items, BiConsumer<Writer, T> write) {
