@@ -114,7 +114,7 @@ impl Subscription {
         self.failure.clone().map_or(Ok(()), Err)?;
         loop {
             if let Some(Output::Batch(batch)) = self.read.next(Goal::Read, deadline_ns - self.read.link.now_ns())? {
-                self.set_batch(batch).inspect_err(|error| self.failure = Some(error.clone()))?;
+                self.set_batch(batch)?;
             }
             if self.taken < self.messages.count() || self.read.link.now_ns() >= deadline_ns {
                 return Ok(self.taken < self.messages.count());
@@ -124,7 +124,7 @@ impl Subscription {
 
     fn set_batch(&mut self, batch: Batch) -> Result<(), Error> {
         let (start, end, from_time_ns) = (self.next_position(), batch.end, self.from_time_ns);
-        let messages = Messages::select(batch, &self.selection)?;
+        let messages = Messages::select(batch, &self.selection).inspect_err(|it| self.failure = Some(it.clone()))?;
         let skipped = (0..).map_while(|index| messages.get(index)).take_while(|it| it.time_ns < from_time_ns).count();
         let before_first =
             messages.get(0).map(|first| Position { journal: end.journal, next_seq: first.seq, ..Position::default() });
@@ -159,4 +159,23 @@ fn first_position(link: &SharedLink, start: Start, timeout_ns: i64) -> Result<Po
         }
     };
     Ok(Position { next_seq, ..Position::default() })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_error_of_an_unreadable_batch_is_repeated() {
+        let config = Config { aeron_dir: Some("/no/driver".into()), ..Config::default() };
+        let (settings, channels) = config.link().unwrap();
+        let link = SharedLink::new(settings, channels);
+        link.open().unwrap();
+        let stream = Read::stream(Content::Commands, Position::default(), nanoseconds(config.timeout));
+        let (read, selection) = (RunningRead::start(&link, stream).unwrap(), Selection { topics: None, recipient: 0 });
+        let (messages, taken, start, from_time_ns, failure) = Default::default();
+        let mut subscription = Subscription { read, selection, messages, taken, start, from_time_ns, failure };
+        let error = subscription.set_batch(Batch { attribution: vec![1], ..Batch::default() }).unwrap_err();
+        assert_eq!(subscription.receive(Duration::ZERO), Err(error.into()));
+    }
 }
