@@ -46,6 +46,7 @@ public final class Reading extends Scenario {
             client.publish("news", bytes("lost"));
             try (Subscription running = Subscription.open(config(), Start.NOW, "news")) {
                 Start stored = Start.position(running.position().orElseThrow());
+                assert !running.position().orElseThrow().journal().equals(new UUID(0, 0));
                 ask("restore");
                 fails(Rewound.class, "were lost", () -> running.receive(TIMEOUT));
                 fails(Rewound.class, "were lost", () -> first(stored, "news"));

@@ -81,6 +81,7 @@ impl Subscription {
                 opened => break opened.map(|_| read)?,
             }
         };
+        position.journal = link.lock()?.stream_status(read.id).map_or(position.journal, |status| status.journal);
         let start = Some(position).filter(|_| from_time_ns == 0);
         Ok(Self { read, selection, messages: Messages::default(), taken: 0, start, from_time_ns, failure: None })
     }

@@ -74,6 +74,8 @@ impl Subscriber {
 /// The state of a stream.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct StreamStatus {
+    /// The journal's id; zeros until a recorder has named it.
+    pub journal: [u8; 16],
     /// The end of the log, as a recorder has last reported it.
     pub end_seq: u64,
     /// The channel of the recorder that is in use, or being connected to.
@@ -135,7 +137,7 @@ impl Stream {
 
     pub fn status(&self, channel: String, is_served: bool) -> StreamStatus {
         let caught_up_seq = self.caught_up_seq.filter(|_| is_served);
-        StreamStatus { end_seq: self.end_seq, channel, is_served, caught_up_seq }
+        StreamStatus { journal: self.position.journal, end_seq: self.end_seq, channel, is_served, caught_up_seq }
     }
 
     pub fn has_batches(&self) -> bool {
