@@ -5,12 +5,14 @@ import socket
 import ssl
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
 from websockets.frames import Frame, Opcode
 
+from tests.bus.bus_help import suspended
 from tests.gateways.deployment import Deployment, self_signed
 from tests.gateways.http.raw_client import (
     PONG,
@@ -99,6 +101,24 @@ def test_a_websocket_that_still_sends_gets_all_responses_before_a_close(gateway:
         client.sendall(last)
         received = read_while_sending(client, PONG)
     assert (received.count(b'"status":201'), received.endswith(close)) == (1_000, True)
+
+
+@pytest.mark.serial
+def test_a_starved_gateway_keeps_its_media_driver_through_a_long_duty_cycle(tmp_path: Path):
+    with http_venue(tmp_path) as (deployment, web), ThreadPoolExecutor(8) as pool, ExitStack() as stack:
+        path = "/trade?cancel_on_disconnect=0"
+        clients = [stack.enter_context(raw_websocket(web.port, path, "alice")) for _ in range(8)]
+        for client in clients:
+            read_until(client, READY)
+        assert web.order("buy", 1, "49.00", who="alice").status == 201
+        with suspended(deployment.gateway):
+            sending = [pool.submit(client.sendall, BASKET * 7) for client in clients]
+            wait(sending, 0.2)  # the kernel buffers them, so that one cycle takes all
+        for _ in range(200):  # two liveness timeouts, with a fifteenth of a core
+            with suspended(deployment.gateway):
+                time.sleep(0.02)
+            time.sleep(0.001)
+        assert live_prices(web, "alice") == ["49.00"], deployment.gateway.log_tail()
 
 
 def test_a_half_close_discards_no_message(tmp_path: Path):

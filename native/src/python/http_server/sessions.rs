@@ -66,6 +66,9 @@ impl Sessions {
                 self.unread.push(slot);
                 continue;
             }
+            if count == EVENTS_PER_POLL {
+                link.transport.keep_alive();
+            }
             self.events.clear();
             link.take(slot, count, |event, _| self.events.push(*event));
             let (tracker, epoch) = (session.tracker.get(), link.session(slot).logon().map_or(0, |logon| logon.epoch));
