@@ -25,8 +25,8 @@ final class Wire {
     static byte[] utf8(String text) {
         byte[] bytes = text.getBytes(UTF_8);
         if (text.codePoints().anyMatch(point -> Character.getType(point) == Character.SURROGATE)) {
-            throw new IllegalArgumentException(
-                    "the text " + new String(bytes, UTF_8) + " has half of a surrogate pair; cut it between characters");
+            throw new IllegalArgumentException("the text " + new String(bytes, UTF_8)
+                    + " has half of a surrogate pair; cut it between characters");
         }
         return bytes;
     }
