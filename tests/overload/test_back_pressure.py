@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
@@ -126,10 +127,14 @@ def test_cancel_on_disconnect_does_not_wait_for_the_backlog_of_a_throttled_fix_f
         heavy.send("D", order("resting", 1, 1, "5", "OAK"))
         assert heavy.receive(TIMEOUT_S)[39] == "0"
         wait_for(lambda: venue.request("GET", "/instruments/OAK/book")["bids"])
-        with ThreadPoolExecutor(1) as reader:
-            reading = reader.submit(lambda: all(iter(lambda: heavy._socket.recv(1 << 20), b"")))
+        # They are encoded first: the throttle would keep up with a slow sender, and leave no backlog.
+        with patch.object(heavy, "_socket") as captured:
             for number in range(count):
                 heavy.send("D", order(str(number), 1, 1, "1", "ELM") | {1: 7})
+        with ThreadPoolExecutor(1) as reader:
+            reading = reader.submit(lambda: all(iter(lambda: heavy._socket.recv(1 << 20), b"")))
+            heavy._socket.settimeout(TIMEOUT_S)
+            heavy._socket.sendall(b"".join(call.args[0] for call in captured.sendall.call_args_list))
             heavy._socket.shutdown(socket.SHUT_WR)
             reading.exception(TIMEOUT_S)
         heavy._close()
