@@ -177,5 +177,6 @@ def assert_has_funds(store: PostgresReader, funds: engine.Funds) -> None:
         ],
     }
     for text, rows in expected.items():
-        assert sorted(query(store, f"SELECT {text}")) == sorted(rows)
+        stored = query(store, f"SELECT {text}")
+        assert sorted(stored) == sorted(rows), (text, {*stored} ^ {*rows})
     assert query(store, UNBALANCED) == []
