@@ -110,6 +110,8 @@ def transaction(connection: Connection) -> Iterator[None]:
     with connection.transaction():
         connection.execute(SET_TIMEOUTS.encode())
         yield
+        if connection.closed:  # psycopg would leave the block without a commit, and without an error
+            raise psycopg.OperationalError("the connection was closed before the commit")
 
 
 def interrupt(connection: Connection) -> None:

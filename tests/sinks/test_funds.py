@@ -22,6 +22,7 @@ from seriatim.recorder.event_log import EventLog, Events
 from seriatim.recorder.event_log.layout import segments
 from seriatim.sinks.cluster_source import ClusterRecorders
 from seriatim.sinks.postgres import PostgresStore
+from seriatim.sinks.postgres_connection import connect, transaction, translated_errors
 from seriatim.sinks.runner import run_sink
 from seriatim.sinks.source import LocalSource, journal_id_of
 from seriatim.sinks.store import Checkpoint, StoreUnavailable
@@ -105,6 +106,12 @@ def test_postgres_has_the_engines_funds_and_the_journals_postings(venue: FundedV
 def test_a_label_is_escaped_in_another_server_encoding(venue: FundedVenue, postgres: PostgresServer):
     write(venue.record(), store := PostgresReader(postgres, "euc", "ENCODING 'EUC_KR' LOCALE 'C' TEMPLATE template0"))
     assert query(store, TENANTS) == [("\\u6ce8\\u6587 'a\\N",)]
+
+
+@pytest.mark.system
+def test_a_transaction_on_a_closed_connection_does_not_count_as_committed(store: PostgresReader):
+    with pytest.raises(StoreUnavailable), translated_errors(), transaction(connection := connect(store.address)):
+        connection.close()
 
 
 @pytest.mark.system
