@@ -15,7 +15,7 @@ mod subscribe;
 use config::SeriatimConfig;
 use error::{SeriatimStatus, guarded};
 use pointers::{c_text, many, many_mut, one, one_mut};
-use seriatim_client::{Amount, Client, Command, CommandRow, Error, Event, EventRow};
+use seriatim_client::{Amount, Client, Command, CommandRow, Config, Error, Event, EventRow};
 use std::ffi::c_char;
 use std::ptr::null_mut;
 use std::time::Duration;
@@ -56,12 +56,7 @@ pub unsafe extern "C" fn seriatim_connect(
     client: *mut *mut SeriatimClient,
 ) -> SeriatimStatus {
     // SAFETY: each pointer is null or valid for its type, as are those within `config`.
-    guarded(|| unsafe {
-        let client = one_mut(client, "client")?;
-        *client = null_mut();
-        *client = Box::into_raw(Box::new(SeriatimClient(Client::connect(&one(config, "config")?.read()?)?)));
-        Ok(())
-    })
+    unsafe { open(config, client, Client::connect) }
 }
 
 /// Like `seriatim_connect`, as the successor of the client with this `seriatim_instance` on `config->session`. The
@@ -73,12 +68,7 @@ pub unsafe extern "C" fn seriatim_resume(
     client: *mut *mut SeriatimClient,
 ) -> SeriatimStatus {
     // SAFETY: each pointer is null or valid for its type, as are those within `config`.
-    guarded(|| unsafe {
-        let client = one_mut(client, "client")?;
-        *client = null_mut();
-        *client = Box::into_raw(Box::new(SeriatimClient(Client::resume(&one(config, "config")?.read()?, instance)?)));
-        Ok(())
-    })
+    unsafe { open(config, client, |config| Client::resume(config, instance)) }
 }
 
 /// Sets `*instance` to the random number that identifies this client.
@@ -276,6 +266,21 @@ impl From<Amount> for SeriatimFee {
         let (units_low, units_high) = (amount.units as u64, (amount.units >> u64::BITS) as i64);
         Self { units_low, units_high, decimals: amount.decimals, text: c_text(amount) } // 39 digits, a sign and a point
     }
+}
+
+/// Sets `*client` to the client that `connect` returns, or to null. All pointers must be null or valid.
+unsafe fn open(
+    config: *const SeriatimConfig,
+    client: *mut *mut SeriatimClient,
+    connect: impl FnOnce(&Config) -> Result<Client, Error>,
+) -> SeriatimStatus {
+    // SAFETY: each pointer is null or valid for its type, as are those within `config`.
+    guarded(|| unsafe {
+        let client = one_mut(client, "client")?;
+        *client = null_mut();
+        *client = Box::into_raw(Box::new(SeriatimClient(connect(&one(config, "config")?.read()?)?)));
+        Ok(())
+    })
 }
 
 /// Writes the result of `work` to `out`. Both pointers, which must be null or valid, are checked before it runs.
