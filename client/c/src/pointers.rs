@@ -6,6 +6,7 @@ use std::ffi::{CStr, c_char};
 use std::fmt::Display;
 use std::io::Write;
 use std::slice;
+use std::sync::{Mutex, MutexGuard, TryLockError};
 
 fn check<T>(pointer: *const T, count: usize, name: &str) -> Result<(), Error> {
     let fault = match pointer {
@@ -42,6 +43,18 @@ pub unsafe fn many<'a, T>(pointer: *const T, count: usize, name: &str) -> Result
 pub unsafe fn many_mut<'a, T>(pointer: *mut T, count: usize, name: &str) -> Result<&'a mut [T], Error> {
     // SAFETY: the caller passes null or a pointer to `count` elements, and `check` rejects null.
     check(pointer, count, name).map(|()| unsafe { slice::from_raw_parts_mut(pointer, count) })
+}
+
+/// Borrows a handle that one thread at a time may use. `name` is its kind, for the error.
+pub fn exclusive<'a, T>(handle: &'a Mutex<T>, name: &str) -> Result<MutexGuard<'a, T>, Error> {
+    handle.try_lock().map_err(|error| match error {
+        TryLockError::WouldBlock => {
+            Error::InvalidArgument(format!("another call is using this {name}; use one thread at a time"))
+        }
+        TryLockError::Poisoned(_) => {
+            Error::System(format!("this {name} has failed with a panic; report it, and create another"))
+        }
+    })
 }
 
 /// Copies an optional string.

@@ -2,11 +2,11 @@
 
 use crate::SeriatimClient;
 use crate::error::{SeriatimStatus, guarded_receiver};
-use crate::pointers::{many, many_mut, one, one_mut, text};
+use crate::pointers::{exclusive, many, many_mut, one, one_mut, text};
 use seriatim_client::marketdata::{PublisherChannels, Receiver, ReceiverConfig, ReceiverError, Update};
 use std::ffi::c_char;
 use std::ptr::{null, null_mut};
-use std::sync::{Mutex, TryLockError};
+use std::sync::Mutex;
 use std::time::Duration;
 
 /// Order books built from the public feed; see docs/guides/market-data.md. They change only in
@@ -221,15 +221,7 @@ pub(crate) unsafe fn with(
     guarded_receiver(|| {
         // SAFETY: the pointer is null or a live receiver.
         let receiver = unsafe { one(receiver, "receiver") }?;
-        let mut receiver = receiver.0.try_lock().map_err(|error| match error {
-            TryLockError::WouldBlock => {
-                ReceiverError::InvalidArgument("another call is using this receiver; use one thread at a time".into())
-            }
-            TryLockError::Poisoned(_) => {
-                ReceiverError::System("this receiver has failed with a panic; report it, and create another".into())
-            }
-        })?;
-        work(&mut receiver)
+        work(&mut *exclusive(&receiver.0, "receiver")?)
     })
 }
 

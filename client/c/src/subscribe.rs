@@ -3,12 +3,12 @@
 use crate::SeriatimClient;
 use crate::config::SeriatimConfig;
 use crate::error::{SeriatimStatus, guarded_read};
-use crate::pointers::{c_text, many, one, one_mut, texts};
+use crate::pointers::{c_text, exclusive, many, one, one_mut, texts};
 use crate::publish::{SeriatimKey, read_key, required_text};
 use seriatim_client::{Error, LogPosition, Message, Start, Subscription};
 use std::ffi::{c_char, c_void};
 use std::ptr::null_mut;
-use std::sync::{Mutex, MutexGuard, TryLockError};
+use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
 /// Receives each message of some topics once, in log order, also through failovers. One thread at a time may use
@@ -167,12 +167,7 @@ pub unsafe extern "C" fn seriatim_request(
 
 impl SeriatimSubscription {
     fn lock(&self) -> Result<MutexGuard<'_, Subscription>, Error> {
-        self.0.try_lock().map_err(|error| match error {
-            TryLockError::WouldBlock => {
-                Error::InvalidArgument("another call is using this subscription; use one thread at a time".into())
-            }
-            TryLockError::Poisoned(_) => Error::System("this subscription has failed with a panic; report it".into()),
-        })
+        exclusive(&self.0, "subscription")
     }
 }
 
