@@ -27,11 +27,14 @@ final class Calls {
         this.session = session;
     }
 
-    /** Begins a call. Its owner stays reachable until it ends. Throws only for an invalid argument. */
-    <T> Call<T> start(Object owner, Wire.Writer arguments, Function<byte[], T> decode) {
+    /**
+     * Begins a call. Its owner stays reachable until it ends. A query takes none of the session's events. Throws only
+     * for an invalid argument.
+     */
+    <T> Call<T> start(Object owner, boolean isQuery, Wire.Writer arguments, Function<byte[], T> decode) {
         byte[] encoded = arguments.toArray();
         synchronized (this) {
-            Call<T> call = new Call<>(++lastId, owner, decode);
+            Call<T> call = new Call<>(++lastId, owner, isQuery, decode);
             pending.put(call.id, call);
             try {
                 deliver(session.start(session.address, call.id, encoded));
@@ -120,14 +123,16 @@ final class Calls {
     /** A call, for which the program either blocks or takes a future. */
     final class Call<T> {
         private final long id;
+        private final boolean isQuery;
         private final Function<byte[], T> decode;
         private final CompletableFuture<T> result = new CompletableFuture<>();
 
         @SuppressWarnings("unused")
         private Object owner;
 
-        private Call(long id, Object owner, Function<byte[], T> decode) {
+        private Call(long id, Object owner, boolean isQuery, Function<byte[], T> decode) {
             this.id = id;
+            this.isQuery = isQuery;
             this.owner = owner;
             this.decode = decode;
             result.whenComplete((value, failure) -> this.owner = null);
@@ -151,7 +156,7 @@ final class Calls {
                 }
                 return result.join();
             } finally {
-                session.delivered(session.address, id);
+                markDelivered();
             }
         }
 
@@ -163,6 +168,13 @@ final class Calls {
                 result.whenComplete((value, failure) -> callbacks.execute(future::settle));
             }
             return future;
+        }
+
+        /** Lets the call's events count towards the last event. */
+        private void markDelivered() {
+            if (!isQuery) {
+                session.delivered(session.address, id);
+            }
         }
 
         private void succeed(byte[] encoded) {
@@ -210,7 +222,7 @@ final class Calls {
 
             private void settle() {
                 Throwable failure = result.handle((value, thrown) -> thrown).join();
-                session.delivered(session.address, id); // first, because the callbacks may store the last event
+                markDelivered(); // first, because the callbacks may store the last event
                 if (failure == null) {
                     super.complete(result.join());
                 } else if (!result.isCancelled()) {

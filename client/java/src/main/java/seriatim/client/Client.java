@@ -268,19 +268,23 @@ public final class Client implements AutoCloseable {
     }
 
     private Call<SessionOrders> startOrders() {
-        return start(named("orders"), table -> SessionOrders.read(new Wire.Reader(table)));
+        return startQuery("orders", table -> SessionOrders.read(new Wire.Reader(table)));
     }
 
     private Call<List<Listing>> startInstruments() {
-        return start(named("instruments"), table -> new Wire.Reader(table).list(Listing::read));
+        return startQuery("instruments", table -> new Wire.Reader(table).list(Listing::read));
     }
 
     private Call<List<Balance>> startBalances() {
-        return start(named("balances"), table -> new Wire.Reader(table).list(Balance::read));
+        return startQuery("balances", table -> new Wire.Reader(table).list(Balance::read));
     }
 
     private <T> Call<T> start(Wire.Writer arguments, Function<byte[], T> decode) {
-        return calls.start(this, arguments, decode);
+        return calls.start(this, false, arguments, decode);
+    }
+
+    private <T> Call<T> startQuery(String name, Function<byte[], T> decode) {
+        return calls.start(this, true, named(name), decode);
     }
 
     /** Returns this client, unless the thread is interrupted. A blocking call then sends nothing. */
