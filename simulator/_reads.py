@@ -141,6 +141,10 @@ class StreamReader:
         return cls(SimulatedSource.subscribing(link.config, start, wanted, cast("RecorderList", link)))
 
     @property
+    def journal_id(self) -> str:
+        return self.source.origin[0]
+
+    @property
     def read_position(self) -> LogPosition | None:
         return self.source.read_position
 

@@ -30,6 +30,11 @@ class BusFollower(Follower):
         self._bus_source = source
 
     @property
+    def journal_id(self) -> str:
+        """The id of the journal that it reads; empty if it is unknown."""
+        return self._bus_source.origin[0]
+
+    @property
     def read_position(self) -> LogPosition | None:
         """Like `position`, but it also advances over commands without events, such as ticks."""
         return self._bus_source.read_position or self.position

@@ -54,6 +54,7 @@ class RemoteSource:
             while self._read.poll() is not True:
                 self.wait(SETTINGS_CHECK_S)
                 self._recorders.follow_settings()
+            self._position = self._read.status()[4], *self._position[1:]  # the recorder has named its journal
         except BaseException:
             self.close()
             raise

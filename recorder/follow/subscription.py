@@ -32,6 +32,9 @@ class BusReader(Protocol):
     """The part of a `BusFollower` that a subscription uses."""
 
     @property
+    def journal_id(self) -> str: ...
+
+    @property
     def read_position(self) -> LogPosition | None: ...
 
     def wait(self, timeout_s: float) -> Events | None: ...
@@ -91,11 +94,16 @@ class Subscription(Closeable, Generic[T]):
         self._is_from_oldest = start in (None, "beginning")
         end = bus.end() if start == "now" else NodeState(self._first_seq(start) - 1)
         self._from_seq = end.seq + 1
-        # With the last epoch and no time, a position is on every history.
-        before = LogPosition("", end.seq, *(end.stamp or (EPOCH_MAX, None))) if end.seq else None
-        after = start if isinstance(start, LogPosition) else before if end.stamp else None
-        self._inbox: Inbox[T] = Inbox([], None, after or before)
-        self._reader: BusReader | None = self._open(after)
+        first = LogPosition("", end.seq, *end.stamp) if end.seq and end.stamp else None
+        if isinstance(start, LogPosition):
+            first = start
+        reader = self._open(first)
+        if first is None and end.seq:
+            first = LogPosition("", end.seq, EPOCH_MAX, None)  # with the last epoch and no time, it is on every history
+        if first is not None and start == "now":
+            first = first._replace(journal_id=reader.journal_id)
+        self._inbox: Inbox[T] = Inbox([], None, first)
+        self._reader: BusReader | None = reader
 
     def _first_seq(self, start: Start) -> int:
         if self._is_from_oldest or isinstance(start, datetime | LogPosition):

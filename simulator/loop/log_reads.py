@@ -209,6 +209,8 @@ class LogBus:
 class LogReader:
     """A `BusReader` that returns what is committed, without waiting."""
 
+    journal_id = ""
+
     def __init__(self, log: SimulatedLog, seq: int, index: int) -> None:
         self._log, self._seq, self._index = log, seq, index
         self.read_position: LogPosition | None = None

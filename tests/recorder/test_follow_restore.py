@@ -201,3 +201,8 @@ def test_the_first_position_of_a_subscription_from_now_is_tied_to_its_history(
     with pytest.raises(LogRewound) as rewound:
         seriatim.subscribe(start=position, journal=other / "journal")
     assert rewound.value.seq == first_lost_seq
+    wait_for(lambda: not counters(driver))
+    trade(tmp_path / "unrelated", driver, 1, 1)
+    with pytest.raises(FollowRefused) as refused:
+        seriatim.subscribe(start=position, journal=tmp_path / "unrelated" / "journal")
+    assert refused.value.reason == FollowEnd.OTHER_JOURNAL

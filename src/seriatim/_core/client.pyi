@@ -93,7 +93,7 @@ class Read(Generic[_T_co]):
         """Block until the read is ready or `Link.wake` is called, and return `is_ready`."""
     def set_waker(self, woken: WokenReads) -> None:
         """Add the id to `woken` once, when the read is ready."""
-    def status(self) -> tuple[int, str, bool, int | None]:
+    def status(self) -> tuple[int, str, bool, int | None, bytes]:
         """The fields of a stream's `StreamStatus`."""
     def acknowledge(self, seq: int, is_new: bool) -> None:
         """Name the request of an expected reply. `is_new` is False if an earlier command has published it."""

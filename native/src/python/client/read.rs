@@ -13,6 +13,8 @@ use pyo3::prelude::*;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+type StatusFields = (u64, String, bool, Option<u64>, [u8; 16]);
+
 #[pyclass(frozen, module = "seriatim._core.client")]
 pub struct Read {
     pub(super) handle: Arc<Handle>,
@@ -137,9 +139,9 @@ impl Read {
         })
     }
 
-    fn status(&self) -> PyResult<(u64, String, bool, Option<u64>)> {
+    fn status(&self) -> PyResult<StatusFields> {
         let status = self.handle.with(|link, _| Ok(link.stream_status(self.id).unwrap_or_default()))?;
-        Ok((status.end_seq, status.channel, status.is_served, status.caught_up_seq))
+        Ok((status.end_seq, status.channel, status.is_served, status.caught_up_seq, status.journal))
     }
 
     fn acknowledge(&self, seq: u64, is_new: bool) -> PyResult<()> {
