@@ -144,6 +144,11 @@ impl<C: Connection> Session<C> {
         self.logon.ok_or(Error::NotConnected)
     }
 
+    /// Returns the number that identifies this client in its logons.
+    pub fn instance(&self) -> u64 {
+        self.claim.instance
+    }
+
     /// Returns the number of the session's next command.
     #[inline]
     pub fn next_number(&self) -> Result<u64, Error> {

@@ -75,7 +75,7 @@ pub unsafe extern "C" fn seriatim_resume(
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seriatim_instance(client: *const SeriatimClient, instance: *mut u64) -> SeriatimStatus {
     // SAFETY: each pointer is null or valid for its type.
-    unsafe { output(client, instance, "instance", |client| Ok(client.instance())) }
+    unsafe { output(client, instance, "instance", Client::instance) }
 }
 
 /// Sets `*session` to the session's id.

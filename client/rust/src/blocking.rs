@@ -30,7 +30,6 @@ pub struct Client {
     link: SharedLink,
     slot: Slot,
     session: u32,
-    instance: u64,
     timeout_ns: i64,
 }
 
@@ -58,7 +57,7 @@ impl Client {
         let claim = Claim { resumes: earlier.is_some(), ..config.claim(instance).map_err(Error::InvalidArgument)? };
         let slot = link.lock()?.add_session(claim, config.last_event);
         link.lock()?.repeat_failures(slot);
-        let mut client = Self { link, slot, session: 0, instance, timeout_ns };
+        let mut client = Self { link, slot, session: 0, timeout_ns };
         client.link.open()?;
         client.link.lock()?.log_on(slot, client.link.now_ns())?;
         let session = client.wait_for(Goal::LoggedOn(slot), timeout_ns)?.session(slot).logon()?.session;
@@ -72,8 +71,8 @@ impl Client {
     }
 
     /// Returns the random number that identifies this client; see [`Client::resume`].
-    pub fn instance(&self) -> u64 {
-        self.instance
+    pub fn instance(&self) -> Result<u64, Error> {
+        Ok(self.link.lock()?.session(self.slot).instance())
     }
 
     /// Returns the last event up to which the program has received every event. Pass it to the session's next

@@ -63,7 +63,7 @@ extern "system" fn Java_seriatim_client_Session_id(env: Env, _: This, session: A
 
 #[unsafe(no_mangle)]
 extern "system" fn Java_seriatim_client_Session_instance(env: Env, _: This, session: Address<Session>) -> i64 {
-    env.guarded(|| Ok(session.get().client.instance() as i64))
+    env.guarded(|| Ok(session.get().client.instance()? as i64))
 }
 
 #[unsafe(no_mangle)]
