@@ -11,6 +11,7 @@ from pathlib import Path
 from types import TracebackType
 from typing import Any, Self, Unpack
 
+from seriatim._core.driver_lock import remove_dead
 from seriatim.aeron._gate import Gate, ResourceKind, close_at_exit
 from seriatim.aeron._library import ffi, lib
 from seriatim.aeron.counters import CountersReader
@@ -24,7 +25,7 @@ from seriatim.aeron.errors import (
     last_error,
 )
 from seriatim.aeron.idle import idle_arguments
-from seriatim.aeron.liveness import DriverLock, is_dir_in_use, remove_dead
+from seriatim.aeron.liveness import DriverLock, is_dir_in_use
 from seriatim.aeron.logs import CncFile, ErrorRecord, LossRecord
 
 _AGENTS = ("conductor", "sender", "receiver", "sharednetwork", "shared")

@@ -5,19 +5,17 @@ By the heartbeat alone, a killed driver would look alive until its timeout. Its 
 that shares the directory, that id is unused or belongs to another process.
 """
 
-import fcntl
 import os
 import pwd
-import shutil
 from contextlib import suppress
 from pathlib import Path
 
 from seriatim._common.closeable import Closeable, close_in_forked_child
+from seriatim._core import driver_lock
 from seriatim.aeron._library import ffi, lib
 from seriatim.aeron.errors import DriverDeniedError, check
 
 _CNC_FILE = "cnc.dat"
-_LOCK_FILE = "driver.lock"
 
 
 def default_dir() -> str:
@@ -39,29 +37,21 @@ def is_driver_active(dir: str | os.PathLike[str] | None = None, timeout_ms: int 
     if not check_access(path):
         return False
     log = ffi.addressof(lib, "seriatim_log_nothing")
-    return lib.aeron_is_driver_active(path.encode(), timeout_ms, log) and _is_locked(path) is not False
+    return lib.aeron_is_driver_active(path.encode(), timeout_ms, log) and driver_lock.is_locked(path) is not False
 
 
 def is_dir_in_use(path: str, timeout_ms: int) -> bool:
     """True if a driver owns the directory: it is active, or its process is merely suspended."""
-    return is_driver_active(path, timeout_ms) or _is_locked(path) is True
+    return is_driver_active(path, timeout_ms) or driver_lock.is_locked(path) is True
 
 
 def has_ended(path: str, timeout_ms: int) -> bool:
     """True if the driver that wrote this directory has exited. A suspended driver does not count."""
-    is_locked = _is_locked(path)
+    is_locked = driver_lock.is_locked(path)
     if is_locked is None:
         with suppress(DriverDeniedError):
             return not is_driver_active(path, timeout_ms)
     return is_locked is False
-
-
-def remove_dead(parent: str, prefix: str) -> None:
-    """Remove this user's directories with this prefix whose drivers were killed, because they hold memory."""
-    for path in Path(parent).glob(f"{prefix}*"):
-        with suppress(OSError):
-            if path.lstat().st_uid == os.geteuid() and _is_locked(str(path)) is False:
-                shutil.rmtree(path)
 
 
 def check_access(path: str) -> bool:
@@ -90,33 +80,12 @@ def _user(uid: int) -> str:
         return str(uid)
 
 
-def _is_locked(path: str) -> bool | None:
-    """True if the driver's process exists; None for a driver that takes no lock, such as Aeron's own programs."""
-    try:
-        fd = os.open(Path(path, _LOCK_FILE), os.O_RDONLY)
-    except OSError:
-        return None
-    try:
-        fcntl.flock(fd, fcntl.LOCK_SH | fcntl.LOCK_NB)
-    except BlockingIOError:
-        return True
-    except OSError:
-        return None
-    finally:
-        os.close(fd)
-    return False
-
-
 class DriverLock(Closeable):
     """The lock that a driver in this process holds until :meth:`close`, or the end of the process."""
 
     def __init__(self, path: str) -> None:
-        lock_path, temporary_path = Path(path, _LOCK_FILE), Path(path, f"{_LOCK_FILE}.new")
-        self._fd = os.open(temporary_path, os.O_RDWR | os.O_CREAT, 0o644)
+        self._fd = driver_lock.lock(path)
         close_in_forked_child(self)
-        with suppress(OSError):  # where a file system has no locks, the heartbeat alone decides
-            fcntl.flock(self._fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            temporary_path.rename(lock_path)  # only after locking: an unlocked lock file means that its driver is dead
 
     def close(self) -> None:
         if self._fd >= 0:

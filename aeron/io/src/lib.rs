@@ -3,6 +3,7 @@
 
 pub mod conductor;
 pub mod counters;
+pub mod driver_lock;
 pub mod flow;
 pub mod idle;
 pub mod images;

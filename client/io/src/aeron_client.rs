@@ -1,16 +1,15 @@
 //! A client of the media driver. Its conductor has no thread: it runs in [`AeronClient::do_work`], so that Aeron never
 //! changes a resource while the link uses it.
 
-use aeron_io::conductor;
 use aeron_io::images::{Images, POLL_MAX};
 use aeron_io::invoker::SocketParker;
 use aeron_io::parking::FUTEX_WORD_TYPE_ID;
 use aeron_io::sender_parking::SenderWaker;
 use aeron_io::sys::*;
+use aeron_io::{conductor, driver_lock};
 use std::cell::{Cell, OnceCell, RefCell};
 use std::ffi::{CStr, CString, c_char, c_int, c_void};
 use std::fs::File;
-use std::os::fd::AsRawFd;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -250,13 +249,7 @@ pub fn last_error() -> String {
 /// process has exited. Aeron's own drivers have no such file.
 fn live_cnc_inode(dir: &Path) -> std::io::Result<u64> {
     let inode = File::options().read(true).write(true).open(dir.join("cnc.dat"))?.metadata()?.ino();
-    // SAFETY: the descriptor is open. Closing it releases the lock.
-    let is_unlocked = |lock: File| unsafe { libc::flock(lock.as_raw_fd(), libc::LOCK_SH | libc::LOCK_NB) } == 0;
-    if File::open(dir.join("driver.lock")).is_ok_and(is_unlocked) {
-        Err(std::io::ErrorKind::NotFound.into())
-    } else {
-        Ok(inode)
-    }
+    if driver_lock::is_locked(dir) == Some(false) { Err(std::io::ErrorKind::NotFound.into()) } else { Ok(inode) }
 }
 
 extern "C" fn ignore_log(_: *const c_char) {}

@@ -13,6 +13,7 @@ mod certificates;
 mod client;
 mod comparison;
 mod crc;
+mod driver_lock;
 mod dump;
 mod engine;
 pub mod error;
@@ -66,6 +67,8 @@ mod seriatim_core {
     use super::comparison::comparison;
     #[pymodule_export]
     use super::crc::crc;
+    #[pymodule_export]
+    use super::driver_lock::driver_lock;
     #[pymodule_export]
     use super::dump::dump;
     #[pymodule_export]

@@ -1,21 +1,18 @@
-//! The directory of an embedded driver, and the lock file by which others know that its process is alive
-//! (`aeron/liveness.py`).
+//! The directory of an embedded driver.
 
 use crate::config::Config;
+use aeron_io::driver_lock;
 use aeron_io::sys::aeron_is_driver_active;
 use client::error::Error;
 use std::ffi::{CString, OsString, c_char};
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};
-use std::os::fd::AsRawFd;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::process;
 use std::sync::{Mutex, Once, PoisonError};
 
 const CNC_FILE: &str = "cnc.dat";
-const LOCK_FILE: &str = "driver.lock";
 const PRIVATE_PREFIX: &str = "aeron-seriatim-";
 /// Aeron builds file names below the directory in buffers of 384 bytes.
 const PATH_BYTES_MAX: usize = 300;
@@ -79,26 +76,16 @@ impl Folder {
 
     /// Takes the lock, which the kernel drops when the process ends.
     pub fn lock(&mut self) -> Result<(), Error> {
-        let temporary = self.path.join(format!("{LOCK_FILE}.new"));
-        let failed = |error| Error::System(format!("cannot create {}: {error}", temporary.display()));
-        let file = File::create(&temporary).map_err(failed)?;
-        // Where a file system has no locks, the heartbeat alone decides.
-        if try_lock(&file, libc::LOCK_EX).is_ok() {
-            // Only after locking: an unlocked lock file means that its driver is dead.
-            fs::rename(&temporary, self.path.join(LOCK_FILE)).map_err(failed)?;
-        }
-        self.lock = Some(file);
+        let failed = |error| Error::System(format!("cannot lock {}: {error}", self.path.display()));
+        self.lock = Some(driver_lock::lock(&self.path).map_err(failed)?);
         Ok(())
     }
 
     fn has_live_driver(&self) -> bool {
         extern "C" fn ignore_log(_: *const c_char) {}
-        match File::open(self.path.join(LOCK_FILE)).and_then(|file| try_lock(&file, libc::LOCK_SH)) {
-            Ok(()) => false,
-            Err(error) if error.kind() == ErrorKind::WouldBlock => true,
-            // SAFETY: the path is NUL-terminated.
-            Err(_) => unsafe { aeron_is_driver_active(self.c_path().as_ptr(), ACTIVE_WITHIN_MS, ignore_log) },
-        }
+        // SAFETY: the path is NUL-terminated.
+        let has_heartbeat = || unsafe { aeron_is_driver_active(self.c_path().as_ptr(), ACTIVE_WITHIN_MS, ignore_log) };
+        driver_lock::is_locked(&self.path).unwrap_or_else(has_heartbeat)
     }
 }
 
@@ -122,20 +109,8 @@ fn remove_private(private: &mut Vec<(PathBuf, u32)>, only: Option<&Path>) {
     private.extract_if(.., is_selected).for_each(|(path, _)| _ = fs::remove_dir_all(path));
 }
 
-/// Removes the private directories of killed processes, because they hold memory.
-fn remove_dead(parent: &Path) {
-    let entries = fs::read_dir(parent).into_iter().flatten().flatten();
-    for entry in entries.filter(|entry| entry.file_name().as_bytes().starts_with(PRIVATE_PREFIX.as_bytes())) {
-        // SAFETY: `geteuid` has no preconditions.
-        let is_own = entry.metadata().is_ok_and(|it| it.is_dir() && it.uid() == unsafe { libc::geteuid() });
-        if is_own && File::open(entry.path().join(LOCK_FILE)).and_then(|file| try_lock(&file, libc::LOCK_SH)).is_ok() {
-            _ = fs::remove_dir_all(entry.path());
-        }
-    }
-}
-
 fn create_in(parent: &Path) -> io::Result<PathBuf> {
-    remove_dead(parent);
+    driver_lock::remove_dead(parent, PRIVATE_PREFIX);
     let mut template = parent.join(format!("{PRIVATE_PREFIX}XXXXXX\0")).into_os_string().into_vec();
     // SAFETY: the template is writable and NUL-terminated.
     if unsafe { libc::mkdtemp(template.as_mut_ptr().cast()) }.is_null() {
@@ -143,12 +118,4 @@ fn create_in(parent: &Path) -> io::Result<PathBuf> {
     }
     template.pop();
     Ok(OsString::from_vec(template).into())
-}
-
-fn try_lock(file: &File, mode: i32) -> io::Result<()> {
-    // SAFETY: the descriptor is open.
-    match unsafe { libc::flock(file.as_raw_fd(), mode | libc::LOCK_NB) } {
-        0 => Ok(()),
-        _ => Err(io::Error::last_os_error()),
-    }
 }
