@@ -90,6 +90,7 @@ __all__ = [
     "FundsRequest",
     "GatewaySessionsRequest",
     "GrantSessions",
+    "GrantTopic",
     "Heartbeat",
     "Indicative",
     "InstrumentDefined",
@@ -106,6 +107,7 @@ __all__ = [
     "ListUser",
     "Logoff",
     "Logon",
+    "ManageService",
     "MarketFlags",
     "MarketPacket",
     "MarketPhase",
@@ -168,6 +170,13 @@ __all__ = [
     "SchedulePhase",
     "SelfTradePrevention",
     "Sequenced",
+    "ServiceAction",
+    "ServiceFailure",
+    "ServiceMark",
+    "ServiceSettled",
+    "ServiceStarted",
+    "ServiceState",
+    "ServicesRequest",
     "SessionCheckpoint",
     "SessionClosed",
     "SessionEnd",
@@ -197,6 +206,7 @@ __all__ = [
     "Tick",
     "TimeInForce",
     "ToAccountName",
+    "TopicRight",
     "TradeBroken",
     "TradeBusted",
     "TradeKind",
@@ -366,6 +376,7 @@ class Roles(IntFlag):
     GATEWAY = 1 << 3  # log on on behalf of others
     PUBLISH = 1 << 4  # publish messages
     TREASURY = 1 << 5  # deposit, withdraw and transfer funds
+    TOPICS = 1 << 6  # use the topics that are listed for the user
 
 
 class SessionEnd(IntEnum):
@@ -502,6 +513,13 @@ class RejectReason(IntEnum):
     # price times the quantity or the display quantity is below the instrument's minimum order value
     VALUE_BELOW_MINIMUM = 91
     TOO_MANY_ACCOUNTS = 95  # no account number is available for a new name of this owner; use an existing account
+    # the service's user lacks a role or a right for this output, or another service has reserved the reply; the
+    # service sends it again
+    OUTPUT_NOT_ALLOWED = 96
+    TOPIC_RESERVED = 97  # a service has reserved the replies on this topic
+    SERVICE_CONFLICT = 98  # the request does not fit the service's present state; see `seriatim service list`
+    # the user has 256 services that are not retired, or the service reserves more than 256 topics
+    TOO_MANY_SERVICES = 99
 
 
 class Liquidity(IntEnum):
@@ -701,6 +719,23 @@ class OwnersSubject(IntEnum):
     CUSTOMERS = 1  # customers and their keys
     CREDENTIALS = 2  # aliases and bindings
     FUNDS = 3  # one owner's status and funds, and the sources of transfers
+
+
+class ServiceAction(IntEnum):
+    """The action of a ManageService."""
+
+    HAND_OVER = 1  # a new version asks the holder for its state
+    SKIP = 2  # no copy executes the input at which the service has failed
+    RETIRE = 3  # no copy may run, and the service holds neither history nor topics
+    ADMIT = 4  # a retired service may run, or one that seems to be another one renamed
+    RENAME = 5  # copies with the new name continue the service
+
+
+class TopicRight(IntEnum):
+    """A right that the log records for a topic."""
+
+    PUBLISH = 1  # send messages and requests
+    REPLY = 2  # send and reserve replies
 
 
 class Command(Message, schema=SCHEMA, template_id=1, block_length=32):
@@ -3077,7 +3112,7 @@ class Publish(Message, schema=SCHEMA, template_id=140, block_length=12):
     recipient = Field(UINT32, at=8, id=10471)  # the sender of that request; 0 unless this is a reply
     # at most 64 bytes, without control characters; empty in a probe, which nobody receives
     topic = VarText(UINT16, "utf-8", id=10472)
-    payload = VarBytes(UINT16, id=10473)  # at most 16,000 bytes; empty in a probe
+    payload = VarBytes(UINT16, id=10473)  # at most 16,000 bytes; in a probe, empty or a service record
 
     def __init__(self, *, reply_to: int, recipient: int, topic: str, payload: bytes) -> None:
         self._build(reply_to, recipient, topic, payload)
@@ -3684,6 +3719,120 @@ class GatewaySessionsRequest(Message, schema=SCHEMA, template_id=195, block_leng
         self._build(correlation_id, proof, user, crc, awaits_change, prefixes)
 
 
+class ServiceStarted(Message, schema=SCHEMA, template_id=200, block_length=92):
+    """A copy becomes the holder of its service. The topics whose replies it reserves follow, each ended by a zero byte."""
+
+    __slots__ = ()
+
+    logic_version = Field(UINT32, at=0, id=10800)  # of the service's code, from 1
+    seq = Field(UINT64, at=4, id=10005)  # a new version handles the inputs after it
+    outputs = Field(UINT64, at=12, id=10801)  # the number of outputs in the log
+    from_seq = Field(UINT64, at=20, id=10802)  # the first seq that the service reads
+    holder = Field(Text(64, "utf-8"), at=28, id=10803)  # the copy's host and process
+
+    def __init__(self, *, logic_version: int, seq: int, outputs: int, from_seq: int, holder: str) -> None:
+        self._build(logic_version, seq, outputs, from_seq, holder)
+
+
+class ServiceSettled(Message, schema=SCHEMA, template_id=201, block_length=41):
+    """The log has all outputs for the inputs up to a seq."""
+
+    __slots__ = ()
+
+    seq = Field(UINT64, at=0, id=10005)  # Position of a frame in the log, from 1.
+    time = Field(INT64, at=8, id=60)  # the timers up to this time had fired
+    outputs = Field(UINT64, at=16, id=10801)  # the number of those outputs
+    last_input = Field(UINT64, at=24, id=10804)  # the state has not changed after this seq
+    next_timer = Field(INT64, at=32, id=10805)  # the earliest deadline, or else the highest value
+    hands_over = Field(Enumeration(Boolean, UINT8), at=40, id=10806)  # the holder executes no later input
+
+    def __init__(
+        self, *, seq: int, time: int, outputs: int, last_input: int, next_timer: int, hands_over: Boolean
+    ) -> None:
+        self._build(seq, time, outputs, last_input, next_timer, hands_over)
+
+
+class ServiceMark(Message, schema=SCHEMA, template_id=202, block_length=0):
+    """Every copy of the service takes a snapshot after this command."""
+
+    __slots__ = ()
+
+    def __init__(self) -> None:
+        self._build()
+
+
+class ServiceState(Message, schema=SCHEMA, template_id=203, block_length=24):
+    """Header of a part of a service's compressed snapshot."""
+
+    __slots__ = ()
+
+    seq = Field(UINT64, at=0, id=10005)  # of the snapshot
+    offset = Field(UINT64, at=8, id=10807)  # bytes in earlier parts
+    bytes_left = Field(UINT64, at=16, id=10139)  # in later parts
+
+    def __init__(self, *, seq: int, offset: int, bytes_left: int) -> None:
+        self._build(seq, offset, bytes_left)
+
+
+class ServiceFailure(Message, schema=SCHEMA, template_id=204, block_length=16):
+    """The holder stops before an input that raises. The error's text follows."""
+
+    __slots__ = ()
+
+    seq = Field(UINT64, at=0, id=10005)  # of the input, or of the one that set the timer
+    callback = Field(UINT64, at=8, id=10808)  # tells the callbacks for that seq apart
+
+    def __init__(self, *, seq: int, callback: int) -> None:
+        self._build(seq, callback)
+
+
+class ManageService(Message, schema=SCHEMA, template_id=205, block_length=165):
+    """A request about a service, from any session."""
+
+    __slots__ = ()
+
+    action = Field(Enumeration(ServiceAction, UINT8), at=0, id=10809)
+    user = Field(Text(16, "ascii"), at=1, id=553)  # that the service runs as
+    name = Field(Text(64, "utf-8"), at=17, id=10108)  # of the service's session, without the prefix
+    new_name = Field(Text(64, "utf-8"), at=81, id=10810)  # for Rename
+    logic_version = Field(UINT32, at=145, id=10800)  # for HandOver: the version that waits
+    seq = Field(UINT64, at=149, id=10005)  # for Skip: as in ServiceFailure
+    callback = Field(UINT64, at=157, id=10808)  # for Skip: as in ServiceFailure
+
+    def __init__(
+        self, *, action: ServiceAction, user: str, name: str, new_name: str, logic_version: int, seq: int, callback: int
+    ) -> None:
+        self._build(action, user, name, new_name, logic_version, seq, callback)
+
+
+class GrantTopic(Message, schema=SCHEMA, template_id=206, block_length=81):
+    """Gives a user a right on a topic until the epoch ends. A grant to the operator withdraws all."""
+
+    __slots__ = ()
+
+    # Name in the venue's user list; empty for the holder of the venue key.
+    user = Field(Text(16, "ascii"), at=0, id=553)
+    topic = Field(Text(64, "utf-8"), at=16, id=10811)  # a final asterisk stands for any text
+    right = Field(Enumeration(TopicRight, UINT8), at=80, id=10812)
+
+    def __init__(self, *, user: str, topic: str, right: TopicRight) -> None:
+        self._build(user, topic, right)
+
+
+class ServicesRequest(Message, schema=SCHEMA, template_id=207, block_length=56):
+    """Requests the services that the user may see from the replay service, which sends FundsChunks."""
+
+    __slots__ = ()
+
+    correlation_id = Field(UINT64, at=0, id=10018)  # Chosen by the client and echoed in the response.
+    proof = Field(Bytes(32), at=8, id=10023)  # as in FollowRequest
+    # Name in the venue's user list; empty for the holder of the venue key.
+    user = Field(Text(16, "ascii"), at=40, id=553)
+
+    def __init__(self, *, correlation_id: int, proof: bytes, user: str) -> None:
+        self._build(correlation_id, proof, user)
+
+
 TEMPLATES: Mapping[int, type[Message]] = {
     Command.TEMPLATE_ID: Command,
     Sequenced.TEMPLATE_ID: Sequenced,
@@ -3825,6 +3974,14 @@ TEMPLATES: Mapping[int, type[Message]] = {
     NameAccount.TEMPLATE_ID: NameAccount,
     StatementRequest.TEMPLATE_ID: StatementRequest,
     GatewaySessionsRequest.TEMPLATE_ID: GatewaySessionsRequest,
+    ServiceStarted.TEMPLATE_ID: ServiceStarted,
+    ServiceSettled.TEMPLATE_ID: ServiceSettled,
+    ServiceMark.TEMPLATE_ID: ServiceMark,
+    ServiceState.TEMPLATE_ID: ServiceState,
+    ServiceFailure.TEMPLATE_ID: ServiceFailure,
+    ManageService.TEMPLATE_ID: ManageService,
+    GrantTopic.TEMPLATE_ID: GrantTopic,
+    ServicesRequest.TEMPLATE_ID: ServicesRequest,
 }
 
 

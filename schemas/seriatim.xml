@@ -136,7 +136,45 @@
         <field name="replyTo" id="10470" type="SequenceNumber" description="of the request; 0 unless this is a reply"/>
         <field name="recipient" id="10471" type="SessionId" description="the sender of that request; 0 unless this is a reply"/>
         <data name="topic" id="10472" type="varStringEncoding" description="at most 64 bytes, without control characters; empty in a probe, which nobody receives"/>
-        <data name="payload" id="10473" type="varDataEncoding" description="at most 16,000 bytes; empty in a probe"/>
+        <data name="payload" id="10473" type="varDataEncoding" description="at most 16,000 bytes; in a probe, empty or a service record"/>
+    </sbe:message>
+
+    <!-- Service records (docs/reference/protocol.md). Each is the payload of a probe, which no subscriber receives. -->
+
+    <sbe:message name="ServiceStarted" id="200" sinceVersion="8"
+                 description="A copy becomes the holder of its service. The topics whose replies it reserves follow, each ended by a zero byte.">
+        <field name="logicVersion" id="10800" type="uint32" description="of the service's code, from 1"/>
+        <field name="seq" id="10005" type="SequenceNumber" description="a new version handles the inputs after it"/>
+        <field name="outputs" id="10801" type="uint64" description="the number of outputs in the log"/>
+        <field name="fromSeq" id="10802" type="SequenceNumber" description="the first seq that the service reads"/>
+        <field name="holder" id="10803" type="SessionName" description="the copy's host and process"/>
+    </sbe:message>
+    <sbe:message name="ServiceSettled" id="201" sinceVersion="8" description="The log has all outputs for the inputs up to a seq.">
+        <field name="seq" id="10005" type="SequenceNumber"/>
+        <field name="time" id="60" type="TimeNs" description="the timers up to this time had fired"/>
+        <field name="outputs" id="10801" type="uint64" description="the number of those outputs"/>
+        <field name="lastInput" id="10804" type="SequenceNumber" description="the state has not changed after this seq"/>
+        <field name="nextTimer" id="10805" type="TimeNs" description="the earliest deadline, or else the highest value"/>
+        <field name="handsOver" id="10806" type="Boolean" description="the holder executes no later input"/>
+    </sbe:message>
+    <sbe:message name="ServiceMark" id="202" sinceVersion="8" description="Every copy of the service takes a snapshot after this command."/>
+    <sbe:message name="ServiceState" id="203" sinceVersion="8" description="Header of a part of a service's compressed snapshot.">
+        <field name="seq" id="10005" type="SequenceNumber" description="of the snapshot"/>
+        <field name="offset" id="10807" type="uint64" description="bytes in earlier parts"/>
+        <field name="bytesLeft" id="10139" type="uint64" description="in later parts"/>
+    </sbe:message>
+    <sbe:message name="ServiceFailure" id="204" sinceVersion="8" description="The holder stops before an input that raises. The error's text follows.">
+        <field name="seq" id="10005" type="SequenceNumber" description="of the input, or of the one that set the timer"/>
+        <field name="callback" id="10808" type="uint64" description="tells the callbacks for that seq apart"/>
+    </sbe:message>
+    <sbe:message name="ManageService" id="205" sinceVersion="8" description="A request about a service, from any session.">
+        <field name="action" id="10809" type="ServiceAction"/>
+        <field name="user" id="553" type="UserName" description="that the service runs as"/>
+        <field name="name" id="10108" type="SessionName" description="of the service's session, without the prefix"/>
+        <field name="newName" id="10810" type="SessionName" description="for Rename"/>
+        <field name="logicVersion" id="10800" type="uint32" description="for HandOver: the version that waits"/>
+        <field name="seq" id="10005" type="SequenceNumber" description="for Skip: as in ServiceFailure"/>
+        <field name="callback" id="10808" type="uint64" description="for Skip: as in ServiceFailure"/>
     </sbe:message>
 
     <sbe:message name="CancelOrderExtended" id="110" semanticType="F" sinceVersion="6"
@@ -311,6 +349,11 @@
         <field name="last" id="10061" type="uint32" description="highest id, inclusive"/>
         <field name="user" id="553" type="UserName"/>
         <field name="kind" id="10062" type="AssignedKind"/>
+    </sbe:message>
+    <sbe:message name="GrantTopic" id="206" sinceVersion="8" description="Gives a user a right on a topic until the epoch ends. A grant to the operator withdraws all.">
+        <field name="user" id="553" type="UserName"/>
+        <field name="topic" id="10811" type="SessionName" description="a final asterisk stands for any text"/>
+        <field name="right" id="10812" type="TopicRight"/>
     </sbe:message>
     <sbe:message name="GrantSessions" id="37" description="Extends the range of session ids that the epoch may assign.">
         <field name="end" id="10063" type="SessionId" description="exclusive upper bound"/>
@@ -808,6 +851,12 @@
         <field name="crc" id="10004" type="Crc32c" description="of the rows that the client has"/>
         <field name="awaitsChange" id="10680" type="Boolean" description="hold the response briefly if its rows have that checksum"/>
         <data name="prefixes" id="10681" type="varDataEncoding" description="of the sessions' keys, separated by line feeds; a key is name, NUL, owner, NUL"/>
+    </sbe:message>
+    <sbe:message name="ServicesRequest" id="207" sinceVersion="8"
+                 description="Requests the services that the user may see from the replay service, which sends FundsChunks.">
+        <field name="correlationId" id="10018" type="CorrelationId"/>
+        <field name="proof" id="10023" type="Sha256" description="as in FollowRequest"/>
+        <field name="user" id="553" type="UserName"/>
     </sbe:message>
     <sbe:message name="CheckpointRequest" id="115" sinceVersion="6"
                  description="Requests a session's checkpoint. Sent in response to the replay service's Challenge.">

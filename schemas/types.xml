@@ -165,6 +165,17 @@
         <validValue name="Credentials" description="aliases and bindings">2</validValue>
         <validValue name="Funds" description="one owner's status and funds, and the sources of transfers">3</validValue>
     </enum>
+    <enum name="ServiceAction" encodingType="uint8" description="The action of a ManageService.">
+        <validValue name="HandOver" description="a new version asks the holder for its state">1</validValue>
+        <validValue name="Skip" description="no copy executes the input at which the service has failed">2</validValue>
+        <validValue name="Retire" description="no copy may run, and the service holds neither history nor topics">3</validValue>
+        <validValue name="Admit" description="a retired service may run, or one that seems to be another one renamed">4</validValue>
+        <validValue name="Rename" description="copies with the new name continue the service">5</validValue>
+    </enum>
+    <enum name="TopicRight" encodingType="uint8" description="A right that the log records for a topic.">
+        <validValue name="Publish" description="send messages and requests">1</validValue>
+        <validValue name="Reply" description="send and reserve replies">2</validValue>
+    </enum>
     <set name="CancelOn" encodingType="uint8" description="Conditions on which all orders of a session are cancelled.">
         <choice name="Disconnect" description="the client disconnects, or is replaced by a new logon">0</choice>
         <choice name="Logoff">1</choice>
@@ -263,6 +274,10 @@
         <validValue name="QuantityBelowMinimum" description="the quantity or the display quantity is below the instrument's minimum order quantity">90</validValue>
         <validValue name="ValueBelowMinimum" description="price times the quantity or the display quantity is below the instrument's minimum order value">91</validValue>
         <validValue name="TooManyAccounts" description="no account number is available for a new name of this owner; use an existing account">95</validValue>
+        <validValue name="OutputNotAllowed" description="the service's user lacks a role or a right for this output, or another service has reserved the reply; the service sends it again">96</validValue>
+        <validValue name="TopicReserved" description="a service has reserved the replies on this topic">97</validValue>
+        <validValue name="ServiceConflict" description="the request does not fit the service's present state; see `seriatim service list`">98</validValue>
+        <validValue name="TooManyServices" description="the user has 256 services that are not retired, or the service reserves more than 256 topics">99</validValue>
     </enum>
     <type name="OptionalRejectReason" primitiveType="uint8" presence="optional" description="A RejectReason; null unless rejected."/>
     <enum name="CancelReason" encodingType="uint8" description="Reason for which all or part of an order was cancelled.">
@@ -363,6 +378,7 @@
         <choice name="Gateway" description="log on on behalf of others">3</choice>
         <choice name="Publish" description="publish messages">4</choice>
         <choice name="Treasury" description="deposit, withdraw and transfer funds">5</choice>
+        <choice name="Topics" description="use the topics that are listed for the user">6</choice>
     </set>
 
     <enum name="FollowContent" encodingType="uint8" description="Stream that a follower subscribes to.">

@@ -129,7 +129,9 @@ class ServiceMachine:
             self.service.on_timer(timer.name)
 
     def _find_session(self, attribution: bytes) -> None:
-        for user, session in bus.find_sessions(attribution, self.session_name):
+        for session, user, name in bus.service_sessions(attribution):
+            if name != self.name:
+                continue
             if user == self._user:
                 self._set_session(session)
                 return

@@ -135,6 +135,9 @@ pub const MESSAGE_LIMITS: u32 = 9;
 /// An expired session gives back its risk entry and the record of its owner. A closed customer's sessions expire.
 pub const RELEASED_SESSIONS: u32 = 9;
 
+/// The log records services, which can reserve replies. An output that its sender may not send does not count.
+pub const SERVICES: u32 = 9;
+
 /// The lifetime of an idempotency key if neither its sender nor the operator chooses one: a day.
 pub const KEY_LIFE_NS: i64 = 86_400_000_000_000;
 

@@ -163,6 +163,18 @@ pub fn reply_backlog_bytes_max(backlog_bytes: usize) -> usize {
     REPLY_BACKLOG_BYTES_MAX.min(backlog_bytes / 2)
 }
 
+/// Maximum services of one user that are not retired. Every snapshot holds them, and each may hold history back.
+pub const SERVICES_PER_USER_MAX: usize = 256;
+
+/// Maximum topics whose replies one service reserves.
+pub const RESERVED_TOPICS_MAX: usize = 256;
+
+/// Maximum skipped inputs that the log remembers for a service. Only a replay from before the oldest would need more.
+pub const SKIPPED_INPUTS_MAX: usize = 1_024;
+
+/// Characters that are kept of the error at which a service has stopped.
+pub const FAILURE_CHARS_MAX: usize = 512;
+
 /// Frames start at multiples of this.
 pub const FRAME_ALIGNMENT: usize = 8;
 

@@ -6,4 +6,5 @@ pub mod frame;
 pub mod origin;
 pub mod packing;
 pub mod publish;
+pub mod service_record;
 pub mod stored;

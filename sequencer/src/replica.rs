@@ -9,9 +9,11 @@ mod listing;
 pub(crate) mod prefetcher;
 mod publish;
 pub mod recipients;
+pub mod services;
 pub mod settings;
 pub mod snapshot;
 mod table_usage;
+mod topic_rights;
 
 use crate::limits::BLOCK_HEADER_BYTES;
 use crate::log::block::{BlockError, HeaderHash, SealedBlock};
@@ -19,6 +21,7 @@ use crate::log::frame::{CommandFrame, MESSAGE_HEADER_BYTES, ORDER_TEMPLATES, Seq
 pub use crate::replica::epoch_settings::EpochSettings;
 use crate::replica::prefetcher::FramePrefetcher;
 use crate::replica::recipients::for_each_recipient;
+use crate::replica::services::Services;
 use crate::replica::settings::{SettingPart, Settings, SettingsState};
 use crate::session::drop_copies::DropCopies;
 use crate::session::expired_owners::ExpiredOwners;
@@ -133,6 +136,9 @@ pub struct Replica {
     pub(crate) logic_version: u32,
     pub(crate) epoch_settings: EpochSettings,
     settings: SettingsState,
+    services: Services,
+    /// See [`Replica::services_seq`]. Not replicated.
+    services_seq: u64,
     /// 0 until the first restore.
     generation: u32,
     /// The generation that the next epoch is to open. Not replicated.
@@ -213,6 +219,17 @@ impl Replica {
     #[inline]
     pub fn settings(&self) -> &Settings {
         &self.settings.current
+    }
+
+    /// Returns the table of services.
+    #[inline]
+    pub fn services(&self) -> &Services {
+        &self.services
+    }
+
+    /// Returns a seq after which that table has not changed: that of the last record, or else of the loaded snapshot.
+    pub fn services_seq(&self) -> u64 {
+        self.services_seq
     }
 
     /// Returns the idempotency keys.
@@ -391,7 +408,7 @@ impl Replica {
         if skipped {
             self.engine.skip(command.session, command.body, &mut self.events);
         } else if template == publish_codec::SBE_TEMPLATE_ID && self.logic_version >= MESSAGES {
-            publish::execute(&mut self.engine, command, session.roles, &mut self.events);
+            return self.apply_publish(frame);
         } else if template == drop_copy_codec::SBE_TEMPLATE_ID && self.logic_version >= VENUE_CONTROLS {
             return self.apply_drop_copy(frame);
         } else if template == set_numbers_codec::SBE_TEMPLATE_ID && self.logic_version >= GATEWAYS {

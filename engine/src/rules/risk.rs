@@ -50,6 +50,12 @@ impl Engine {
         self.risk.entries.find(Scope::Session, session).map_or(Ok(()), |index| self.check_kill_switch_and_rate(index))
     }
 
+    /// Returns true if the kill switch of a session or of its user is engaged.
+    pub fn is_killed(&self, session: u32) -> bool {
+        self.statuses_of(self.users.of(session)).any(|status| status.killed)
+            || self.risk.entries.find(Scope::Session, session).is_some_and(|index| self.risk.entries[index].killed)
+    }
+
     /// A command that reaches the rate check counts towards the rate even if it is rejected.
     #[inline]
     fn check_kill_switch_and_rate(&mut self, index: u32) -> CommandResult {

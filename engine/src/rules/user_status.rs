@@ -132,7 +132,7 @@ impl Engine {
     }
 
     /// Returns the user's own status and, for a tenant, that of its parent.
-    fn statuses_of(&self, user: u32) -> impl Iterator<Item = UserStatus> {
+    pub(super) fn statuses_of(&self, user: u32) -> impl Iterator<Item = UserStatus> {
         [user].into_iter().chain(self.users.parent(user)).map(|user| self.statuses.of(user))
     }
 }

@@ -87,10 +87,12 @@ pub mod bus {
     #[pymodule_export]
     const PAYLOAD_BYTES_MAX: usize = sequencer::limits::PAYLOAD_BYTES_MAX;
     #[pymodule_export]
-    const RESEND_REASONS: (u8, u8) = {
-        let [rate_exceeded, user_disabled] = super::RESEND_REASONS;
-        (rate_exceeded as u8, user_disabled as u8)
+    const RESEND_REASONS: (u8, u8, u8) = {
+        let [rate_exceeded, user_disabled, not_allowed] = super::RESEND_REASONS;
+        (rate_exceeded as u8, user_disabled as u8, not_allowed as u8)
     };
+    #[pymodule_export]
+    const SERVICES_LOGIC_VERSION: u32 = engine::logic::SERVICES;
     #[pymodule_export]
     const SERVICE_PREFIX: &str = sequencer::session::names::SERVICE_PREFIX;
 
@@ -108,6 +110,44 @@ pub mod bus {
             message.write(body);
             Ok(())
         })
+    }
+
+    #[pyfunction]
+    fn encode_probe<'py>(py: Python<'py>, payload: &[u8]) -> PyResult<Bound<'py, PyBytes>> {
+        let probe = Publish { payload, ..Publish::default() };
+        if !probe.is_probe() {
+            return Err(invalid_message(InvalidMessage::Payload(payload.len())));
+        }
+        PyBytes::new_with(py, probe.encoded_bytes(), |body| {
+            probe.write(body);
+            Ok(())
+        })
+    }
+
+    #[pyfunction]
+    fn probes<'py>(
+        py: Python<'py>,
+        rows: Buffer<'_, EventRow>,
+        commands: &[u8],
+    ) -> Vec<(u64, i64, u32, Bound<'py, PyBytes>)> {
+        let probes = bus_commands(commands, &rows).filter_map(|command| {
+            let probe = command.acknowledged_message().filter(Publish::is_probe)?;
+            Some((command.row.seq, command.row.time_ns, command.sender, PyBytes::new(py, probe.payload)))
+        });
+        probes.collect()
+    }
+
+    #[pyfunction]
+    fn stamps_of(rows: Buffer<'_, EventRow>, commands: &[u8], session: u32) -> Vec<(u64, i64)> {
+        let own = bus_commands(commands, &rows).filter(|command| command.sender == session);
+        own.map(|command| (command.row.seq, command.row.time_ns)).collect()
+    }
+
+    #[pyfunction]
+    fn service_sessions(attribution: &[u8]) -> PyResult<Vec<(u32, String, String)>> {
+        let owners = session_owners(attribution).ok_or_else(missing_sender)?.into_iter();
+        let named = owners.filter_map(|(id, (user, name))| Some((id, user, name.strip_prefix(SERVICE_PREFIX)?)));
+        Ok(named.map(|(id, user, name)| (id, user.to_owned(), name.to_owned())).collect())
     }
 
     #[pyfunction]
@@ -160,13 +200,6 @@ pub mod bus {
     }
 
     #[pyfunction]
-    fn find_sessions(attribution: &[u8], name: &str) -> PyResult<Vec<(String, u32)>> {
-        let owners = session_owners(attribution).ok_or_else(missing_sender)?;
-        let named = owners.into_iter().filter(|(_, (_, session_name))| *session_name == name);
-        Ok(named.map(|(session, (user, _))| (user.to_owned(), session)).collect())
-    }
-
-    #[pyfunction]
     fn number_outputs<'py>(outputs: Vec<Bound<'py, PyBytes>>, first_number: u64) -> PyResult<Vec<Bound<'py, PyBytes>>> {
         let mut origin = [0; MESSAGE_HEADER_BYTES + origin_codec::SBE_BLOCK_LENGTH as usize];
         let numbered = outputs.iter().zip(first_number..).map(|(output, number)| {
@@ -179,7 +212,8 @@ pub mod bus {
     #[pyfunction]
     fn message_rejects(rows: Buffer<'_, EventRow>, commands: &[u8], session: u32) -> Vec<u8> {
         let own = bus_commands(commands, &rows).filter(|command| command.sender == session);
-        own.filter_map(|command| command.message_reject()).map(u8::from).collect()
+        let is_output = |command: &BusCommand| !Publish::read(command.body).is_some_and(|it| it.is_probe());
+        own.filter(|it| it.message_reject().is_some() && is_output(it)).map(|command| command.row.reason).collect()
     }
 
     type LoggedOutputs<'py> = (Vec<u64>, Vec<u64>, Vec<Bound<'py, PyBytes>>);

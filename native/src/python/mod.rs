@@ -36,6 +36,7 @@ mod recording;
 mod replica;
 mod route;
 mod seal;
+mod services;
 mod session_index;
 mod settings;
 mod simulator;

@@ -3,6 +3,7 @@
 use super::buffer::{Buffer, Plain, bytes_of, row_bytes, rows_of};
 use super::call::{ForkAwareMutex, detached, lock};
 use super::engine::class::{Rows, flag, level_rows};
+use super::services::{ServiceFields, service_table};
 use super::settings::{SettingsFields, settings_fields};
 use crate::forked::{self, IN_PLACE_ENTRIES_MAX, Job};
 use crate::sequencer::replica::{State, apply_block, loaded_replica, new_replica};
@@ -173,6 +174,14 @@ impl ReplicaHandle {
         self.read(py, |replica| {
             settings_fields(replica.settings(), replica.engine().removed_users().copied().collect())
         })
+    }
+
+    fn services(&self, py: Python<'_>) -> PyResult<(u64, Vec<ServiceFields>)> {
+        self.read(py, |replica| (replica.position().seq, service_table(replica)))
+    }
+
+    fn services_seq(&self, py: Python<'_>) -> PyResult<u64> {
+        self.read(py, Replica::services_seq)
     }
 
     fn plan_generation(&self, py: Python<'_>, created_ns: i64, now_ns: i64) -> PyResult<Option<u32>> {

@@ -86,6 +86,10 @@ pub enum RejectReason {
     QuantityBelowMinimum = 0x5a_u8,
     ValueBelowMinimum = 0x5b_u8,
     TooManyAccounts = 0x5f_u8,
+    OutputNotAllowed = 0x60_u8,
+    TopicReserved = 0x61_u8,
+    ServiceConflict = 0x62_u8,
+    TooManyServices = 0x63_u8,
     #[default]
     NullVal = 0xff_u8,
 }
@@ -178,6 +182,10 @@ impl From<u8> for RejectReason {
             0x5a_u8 => Self::QuantityBelowMinimum,
             0x5b_u8 => Self::ValueBelowMinimum,
             0x5f_u8 => Self::TooManyAccounts,
+            0x60_u8 => Self::OutputNotAllowed,
+            0x61_u8 => Self::TopicReserved,
+            0x62_u8 => Self::ServiceConflict,
+            0x63_u8 => Self::TooManyServices,
             _ => Self::NullVal,
         }
     }
@@ -271,6 +279,10 @@ impl From<RejectReason> for u8 {
             RejectReason::QuantityBelowMinimum => 0x5a_u8,
             RejectReason::ValueBelowMinimum => 0x5b_u8,
             RejectReason::TooManyAccounts => 0x5f_u8,
+            RejectReason::OutputNotAllowed => 0x60_u8,
+            RejectReason::TopicReserved => 0x61_u8,
+            RejectReason::ServiceConflict => 0x62_u8,
+            RejectReason::TooManyServices => 0x63_u8,
             RejectReason::NullVal => 0xff_u8,
         }
     }
@@ -366,6 +378,10 @@ impl core::str::FromStr for RejectReason {
             "QuantityBelowMinimum" => Ok(Self::QuantityBelowMinimum),
             "ValueBelowMinimum" => Ok(Self::ValueBelowMinimum),
             "TooManyAccounts" => Ok(Self::TooManyAccounts),
+            "OutputNotAllowed" => Ok(Self::OutputNotAllowed),
+            "TopicReserved" => Ok(Self::TopicReserved),
+            "ServiceConflict" => Ok(Self::ServiceConflict),
+            "TooManyServices" => Ok(Self::TooManyServices),
             _ => Ok(Self::NullVal),
         }
     }
@@ -459,6 +475,10 @@ impl core::fmt::Display for RejectReason {
             Self::QuantityBelowMinimum => write!(f, "QuantityBelowMinimum"),
             Self::ValueBelowMinimum => write!(f, "ValueBelowMinimum"),
             Self::TooManyAccounts => write!(f, "TooManyAccounts"),
+            Self::OutputNotAllowed => write!(f, "OutputNotAllowed"),
+            Self::TopicReserved => write!(f, "TopicReserved"),
+            Self::ServiceConflict => write!(f, "ServiceConflict"),
+            Self::TooManyServices => write!(f, "TooManyServices"),
             Self::NullVal => write!(f, "NullVal"),
         }
     }

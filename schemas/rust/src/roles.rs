@@ -101,11 +101,26 @@ impl Roles {
         };
         self
     }
+
+    #[inline]
+    pub fn get_topics(&self) -> bool {
+        0 != self.0 & (1 << 6)
+    }
+
+    #[inline]
+    pub fn set_topics(&mut self, value: bool) -> &mut Self {
+        self.0 = if value {
+            self.0 | (1 << 6)
+        } else {
+            self.0 & !(1 << 6)
+        };
+        self
+    }
 }
 impl core::fmt::Debug for Roles {
     #[inline]
     fn fmt(&self, fmt: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
-        write!(fmt, "Roles[trade(0)={},administer(1)={},observe(2)={},gateway(3)={},publish(4)={},treasury(5)={}]",
-            self.get_trade(),self.get_administer(),self.get_observe(),self.get_gateway(),self.get_publish(),self.get_treasury(),)
+        write!(fmt, "Roles[trade(0)={},administer(1)={},observe(2)={},gateway(3)={},publish(4)={},treasury(5)={},topics(6)={}]",
+            self.get_trade(),self.get_administer(),self.get_observe(),self.get_gateway(),self.get_publish(),self.get_treasury(),self.get_topics(),)
     }
 }

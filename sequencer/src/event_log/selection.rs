@@ -3,6 +3,7 @@
 use super::session_commands::BusCommand;
 use crate::log::origin::Origin;
 use crate::log::publish::{Publish, RESEND_REASONS};
+use crate::log::service_record::ServiceRecord;
 use engine::logic::LOGIC_VERSION;
 use std::collections::BTreeSet;
 
@@ -24,13 +25,14 @@ impl Selection {
 
     /// Returns true if a subscriber that also follows events needs neither this command nor its event. Such a
     /// subscriber may be a service, which needs probes and its own outputs. Until it knows its session, which is then
-    /// the `recipient`, any reply or numbered output may be its own.
+    /// the `recipient`, any reply, numbered output or part of a snapshot may be its own.
     pub fn omits(&self, command: &BusCommand) -> bool {
         let is_resent = || command.message_reject().is_some_and(|reason| RESEND_REASONS.contains(&reason));
         let message = command.acknowledged_message().or_else(|| is_resent().then(|| Publish::read(command.body))?);
-        let Some(message) = message.filter(|message| !message.is_probe() && !self.matches(message)) else {
-            return false;
-        };
+        let Some(message) = message.filter(|message| !self.matches(message)) else { return false };
+        if message.is_probe() {
+            return ServiceRecord::is_state(message.payload) && ![0, command.sender].contains(&self.recipient);
+        }
         let is_numbered = || matches!(Origin::of(command.body, LOGIC_VERSION), Ok(Some(it)) if it.next_in.is_some());
         match self.recipient {
             0 => message.recipient == 0 && !is_numbered(),

@@ -97,11 +97,12 @@ impl<'a> BusCommand<'a> {
         (u16::from(self.row.kind) == administered_codec::SBE_TEMPLATE_ID).then(|| Publish::read(self.body))?
     }
 
-    /// Returns the reason for which its message was rejected, if it was.
+    /// Returns the reason for which it was rejected, if it is a message, or an output that its service may not send.
     #[inline]
     pub fn message_reject(&self) -> Option<RejectReason> {
-        let is_rejected = u16::from(self.row.kind) == rejected_codec::SBE_TEMPLATE_ID;
-        (is_rejected && self.row.template == publish_codec::SBE_TEMPLATE_ID).then(|| self.row.reason.into())
+        let reason = (u16::from(self.row.kind) == rejected_codec::SBE_TEMPLATE_ID).then(|| self.row.reason.into())?;
+        (self.row.template == publish_codec::SBE_TEMPLATE_ID || reason == RejectReason::OutputNotAllowed)
+            .then_some(reason)
     }
 }
 

@@ -20,9 +20,11 @@ pub const LIMIT_REASONS: [RejectReason; 4] =
 
 /// The reasons for which a service sends a message again. It does not under a kill switch: the orders that would wait
 /// behind the message must be rejected, and not go live on the release.
-pub const RESEND_REASONS: [RejectReason; 2] = [RejectReason::RateExceeded, RejectReason::UserDisabled];
+pub const RESEND_REASONS: [RejectReason; 3] =
+    [RejectReason::RateExceeded, RejectReason::UserDisabled, RejectReason::OutputNotAllowed];
 
-/// The fields of a `Publish`. The default is a *probe*: nobody receives it, and its ack shows the log's seq and time.
+/// The fields of a `Publish`. One without a topic is a *probe*: nobody receives it, and its ack shows the log's seq and
+/// time. Its payload is empty, or a [service record](crate::log::service_record).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Publish<'a> {
     /// Text without control characters.
@@ -94,7 +96,7 @@ impl<'a> Publish<'a> {
     /// Returns true for a probe.
     #[inline]
     pub fn is_probe(&self) -> bool {
-        *self == Self::default()
+        self.topic.is_empty() && (self.reply_to, self.recipient) == (0, 0) && self.payload.len() <= PAYLOAD_BYTES_MAX
     }
 
     /// Checks that this is a valid message, and not a probe.

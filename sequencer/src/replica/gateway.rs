@@ -3,11 +3,13 @@
 use crate::log::block::BlockError;
 use crate::log::frame::{CommandFrame, SequencedFrame};
 use crate::log::origin::{IdempotencyKey, Origin};
-use crate::log::publish::{LIMIT_REASONS, RESEND_REASONS};
+use crate::log::publish::{LIMIT_REASONS, Publish, RESEND_REASONS};
+use crate::replica::services::Service;
 use crate::replica::{Applied, Replica, publish};
 use crate::session::idempotency::KeyedOutcome;
 use crate::session::names::is_service;
 use crate::session::outcome::Outcome;
+use crate::session::users;
 use engine::event::{Administered, Event, RejectReason, Rejected};
 use engine::logic::{GATEWAYS, MESSAGE_LIMITS};
 use engine::{Rejection, hash};
@@ -27,10 +29,18 @@ impl Replica {
         };
         let expected = session.numbers.next_in;
         let is_output = self.logic_version >= MESSAGE_LIMITS && !is_logoff && is_service(session.name.as_deref());
-        if is_output && origin.next_in.is_some_and(|next_in| next_in - 1 != expected) {
-            // It follows a limited message. The service sends both again, so its outputs keep their order.
-            return self.repeat(frame, Outcome::not_executed(frame.seq, frame.time_ns));
+        if is_output && let Some(next_in) = origin.next_in {
+            let service = self.services.of(session);
+            let is_holder = service.is_some_and(|service| service.is_held_by(session));
+            // An output after a refused one is out of order. The service sends both again, so they keep their order.
+            if next_in - 1 != expected || !is_holder && service.is_some_and(Service::needs_holder) {
+                return self.repeat(frame, Outcome::not_executed(frame.seq, frame.time_ns));
+            }
+            if is_holder && self.lacks_rights(command) {
+                return self.reject(frame, RejectReason::OutputNotAllowed);
+            }
         }
+        let session = self.sessions.get_mut(command.session).ok_or(BlockError::Frame)?;
         session.numbers.next_in = origin.next_in.unwrap_or(expected);
         let applied = match origin.key {
             Some(key) if !is_logoff => self.apply_once(frame, skipped, &key)?,
@@ -41,6 +51,20 @@ impl Replica {
         }
         self.hash_gateway_state(command.session);
         Ok(applied)
+    }
+
+    /// Returns true if a service may not send an output at present. Under a kill switch it is rejected for good instead,
+    /// which lets an operator discard an output that will never be allowed.
+    fn lacks_rights(&self, command: &CommandFrame) -> bool {
+        let Some(sender) = self.sessions.get(command.session) else { return false };
+        let is_denied = match Publish::read(command.body) {
+            Some(message) => self.check_rights(sender, &message).is_err(),
+            None => {
+                !users::is_allowed(sender.roles, command.template(), self.logic_version)
+                    || self.engine.user_status(&sender.owner).is_disabled()
+            }
+        };
+        is_denied && !self.engine.is_killed(command.session)
     }
 
     /// Executes a command unless the session has already sent it under the same key.

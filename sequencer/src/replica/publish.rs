@@ -1,28 +1,83 @@
 //! Executes the `Publish` command. A message only counts towards its session's rate: subscribers receive those that are
-//! acknowledged.
+//! acknowledged. A probe may carry a service record.
 
-use crate::log::frame::CommandFrame;
+use crate::log::block::BlockError;
+use crate::log::frame::SequencedFrame;
 use crate::log::publish::Publish;
-use engine::Engine;
+use crate::log::service_record::ServiceRecord;
+use crate::replica::services::key_of;
+use crate::replica::{Applied, Replica};
+use crate::session::table::Session;
 use engine::event::{Administered, Event, RejectReason, Rejected};
+use engine::logic::SERVICES;
 use messages::publish_codec;
-use messages::roles::Roles;
+use messages::service_action::ServiceAction;
+use messages::topic_right::TopicRight;
 
-/// Emits the response to a `Publish` from a session with these roles.
-#[inline]
-pub(crate) fn execute(engine: &mut Engine, command: &CommandFrame, roles: Roles, events: &mut Vec<Event>) {
-    let (session, template) = (command.session, publish_codec::SBE_TEMPLATE_ID);
-    let result = match Publish::read(command.body) {
-        _ if !roles.get_publish() => Err(RejectReason::NotAllowed),
-        None => Err(RejectReason::Malformed),
-        Some(message) if message.is_probe() => Ok(()), // a service's timers must not use up its rate
-        Some(_) => engine.admit_message(session),
-    };
-    let event = match result {
-        Ok(()) => Event::Administered(Administered { template, id: session, session }),
-        Err(reason) => Event::Rejected(Rejected { cl_ord_id: 0, session, template, reason }),
-    };
-    engine.emit(event, events);
+impl Replica {
+    /// Executes a `Publish` that is its session's next command.
+    #[inline]
+    pub(super) fn apply_publish(&mut self, frame: &SequencedFrame) -> Result<Applied, BlockError> {
+        let (session, template) = (frame.command.session, publish_codec::SBE_TEMPLATE_ID);
+        let sender = self.sessions.get(session).ok_or(BlockError::Frame)?;
+        let result = match Publish::read(frame.command.body) {
+            Some(probe) if probe.is_probe() && !probe.payload.is_empty() && self.logic_version >= SERVICES => {
+                self.apply_service_record(frame, probe.payload)
+            }
+            _ if !self.may_probe(sender) => Err(RejectReason::NotAllowed),
+            Some(message) if !message.is_probe() => {
+                self.check_rights(sender, &message).and_then(|()| self.engine.admit_message(session))
+            }
+            Some(probe) if probe.payload.is_empty() => Ok(()), // a service's timers must not use up its rate
+            _ => Err(RejectReason::Malformed),
+        };
+        let event = match result {
+            Ok(()) => Event::Administered(Administered { template, id: session, session }),
+            Err(reason) => Event::Rejected(Rejected { cl_ord_id: 0, session, template, reason }),
+        };
+        self.emit(frame, event)
+    }
+
+    /// Checks that a session may send this message. Anyone may answer the reply of the service that reserves a topic.
+    #[inline]
+    pub(super) fn check_rights(&self, sender: &Session, message: &Publish) -> Result<(), RejectReason> {
+        let right = if message.recipient == 0 { TopicRight::Publish } else { TopicRight::Reply };
+        if !self.has_topic_right(sender, right, message.topic) {
+            return Err(RejectReason::NotAllowed);
+        }
+        let Some(owner) = (right == TopicRight::Reply).then(|| self.services.reservation(message.topic)).flatten()
+        else {
+            return Ok(());
+        };
+        let is_owner = |session: &Session| key_of(session).as_ref() == Some(owner);
+        let is_allowed = is_owner(sender) || self.sessions.get(message.recipient).is_some_and(is_owner);
+        if is_allowed { Ok(()) } else { Err(RejectReason::TopicReserved) }
+    }
+
+    #[cold]
+    fn apply_service_record(&mut self, frame: &SequencedFrame, payload: &[u8]) -> Result<(), RejectReason> {
+        let sender = self.sessions.get(frame.command.session).ok_or(RejectReason::NotAllowed)?;
+        let record = ServiceRecord::read(payload);
+        let is_allowed = match &record {
+            Some(ServiceRecord::Manage(request)) if request.action == ServiceAction::HandOver => {
+                self.may_probe(sender) && request.user == sender.owner
+            }
+            Some(ServiceRecord::Manage(_)) => {
+                sender.roles.get_administer() && !self.engine.user_status(&sender.owner).is_disabled()
+            }
+            Some(ServiceRecord::Started(started)) => {
+                let may_reply = |topic: &&str| self.has_topic_right(sender, TopicRight::Reply, topic);
+                self.may_probe(sender) && started.reserved.iter().all(may_reply)
+            }
+            _ => self.may_probe(sender),
+        };
+        if !is_allowed {
+            return Err(RejectReason::NotAllowed);
+        }
+        self.services.apply(frame.seq, &record.ok_or(RejectReason::Malformed)?, sender, &self.sessions)?;
+        self.services_seq = frame.seq;
+        Ok(())
+    }
 }
 
 /// Returns true if these events reject a message for one of the reasons.

@@ -3,6 +3,7 @@
 //! format.
 
 use crate::replica::generation::FIRST_GENERATION;
+use crate::replica::services::Services;
 use crate::replica::settings::SettingsState;
 use crate::replica::{EpochSettings, LogPosition, Position, Replica};
 use crate::session::expired_owners::ExpiredOwners;
@@ -33,6 +34,7 @@ const GENERATION: [u8; 4] = *b"GENR";
 const KEYS: [u8; 4] = *b"KEYS";
 const KEY_PAGES: [u8; 4] = *b"KEYP";
 const SETTINGS: [u8; 4] = *b"SETT";
+const SERVICES: [u8; 4] = *b"SERV";
 const ENGINE: [u8; 4] = *b"ENGN";
 const LEDGER: [u8; 4] = *b"LEDG";
 
@@ -89,6 +91,9 @@ impl Replica {
         if self.logic_version >= engine::logic::SETTINGS {
             writer.section(SETTINGS, |out| self.settings.save(out));
         }
+        if !self.services.is_empty() {
+            writer.section(SERVICES, |out| self.services.save(out));
+        }
         writer.section(ENGINE, |out| out.bytes(engine));
         if let Some(ledger) = ledger.filter(|_| self.logic_version >= GENERATIONS) {
             writer.section(LEDGER, |out| out.bytes(ledger));
@@ -129,6 +134,9 @@ impl Replica {
         }
         if replica.logic_version >= engine::logic::SETTINGS {
             replica.settings = sections.read(SETTINGS, |reader| SettingsState::load(reader, replica.position.seq))?;
+        }
+        if replica.logic_version >= engine::logic::SERVICES && sections.is_next(SERVICES) {
+            replica.services = sections.read(SERVICES, Services::load)?;
         }
         replica.engine = sections.read(ENGINE, |reader| {
             let first = reader.offset();
@@ -182,6 +190,7 @@ fn load_position(reader: &mut Reader, cluster: &ClusterId) -> Result<Replica, Sn
         generation,
         state_hash,
         listing_seq: seq,
+        services_seq: seq,
         ..Replica::default()
     })
 }

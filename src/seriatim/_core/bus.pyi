@@ -8,16 +8,20 @@ __all__ = [
     "LOOKUPS_MAX",
     "PAYLOAD_BYTES_MAX",
     "RESEND_REASONS",
+    "SERVICES_LOGIC_VERSION",
     "SERVICE_PREFIX",
     "Selection",
     "encode",
+    "encode_probe",
     "excerpt",
-    "find_sessions",
     "first_replies",
     "logged_outputs",
     "message_rejects",
     "number_outputs",
     "omit_messages",
+    "probes",
+    "service_sessions",
+    "stamps_of",
     "truncated_reply",
 ]
 
@@ -28,6 +32,7 @@ RESEND_REASONS: Final[tuple[int, ...]]
 LOOKUPS_MAX: Final[int]
 PAYLOAD_BYTES_MAX: Final[int]
 SERVICE_PREFIX: Final[str]
+SERVICES_LOGIC_VERSION: Final[int]
 
 @final
 class Selection:
@@ -39,6 +44,15 @@ class Selection:
 
 def encode(topic: str, payload: bytes, reply_to: int, recipient: int) -> bytes:
     """Encode a `Publish`. Raises ValueError, with the limit."""
+
+def encode_probe(payload: bytes) -> bytes:
+    """Encode a probe with a service record. Raises ValueError."""
+
+def probes(rows: NDArray[Any], commands: bytes) -> list[tuple[int, int, int, bytes]]:
+    """The seq, time, sender and payload of each acknowledged probe."""
+
+def stamps_of(rows: NDArray[Any], commands: bytes, session: int) -> list[tuple[int, int]]:
+    """The seq and time of each of a session's bus commands."""
 
 def excerpt(selection: Selection | None, rows: NDArray[Any], commands: bytes, attribution: bytes) -> list[bytes]:
     """The rows, commands and attribution of the selected messages. Without a selection, only the bus commands."""
@@ -54,14 +68,14 @@ def first_replies(
 def truncated_reply(reply_to: int, recipient: int) -> bytes:
     """The padded `Reply` frame for a request that the log no longer has."""
 
-def find_sessions(attribution: bytes, name: str) -> list[tuple[str, int]]:
-    """The user and id of each session of this name in the attribution, by ascending id."""
+def service_sessions(attribution: bytes) -> list[tuple[int, str, str]]:
+    """The id, the user's label and the service's name of each service's session in the attribution, by ascending id."""
 
 def number_outputs(outputs: list[bytes], first_number: int) -> list[bytes]:
     """Give each command an `Origin` whose `next_in` is its output number plus 1."""
 
 def message_rejects(rows: NDArray[Any], commands: bytes, session: int) -> bytes:
-    """The reason of each reject of a session's messages."""
+    """The reason of each reject of a session's messages, and of each output that it may not send."""
 
 def logged_outputs(rows: NDArray[Any], commands: bytes, session: int) -> tuple[list[int], list[int], list[bytes]]:
     """The seqs, numbers and commands, without `Origin`, of a service's outputs whose first event is among the rows."""

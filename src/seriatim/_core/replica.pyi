@@ -1,4 +1,4 @@
-from typing import Self, final
+from typing import Any, Self, final
 
 from typing_extensions import Buffer
 
@@ -34,6 +34,12 @@ class Replica:
     def skip(self, seq: int, crc: int) -> None: ...
     def settings(self) -> tuple[int, dict[bytes, bytes], list[bytes]]:
         """The revision and the sealed entries of the cluster's settings, and the users that were removed."""
+
+    def services(self) -> tuple[int, list[dict[str, Any]]]:
+        """The last seq, and the fields of each `ServiceEntry`."""
+
+    def services_seq(self) -> int:
+        """A seq after which no service record has been executed."""
 
     def plan_generation(self, created_ns: int, now_ns: int) -> int | None: ...
     def apply(self, blocks: Buffer) -> int: ...
