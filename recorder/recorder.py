@@ -32,6 +32,7 @@ from seriatim.recorder.event_log.statement_index import StatementIndex
 from seriatim.recorder.hash_check import HashChecker
 from seriatim.recorder.ledger import LedgerReplica, newest_snapshot_has_ledger, restore_with_ledger
 from seriatim.recorder.replay.context import RecorderContext
+from seriatim.recorder.service_file import ServiceFile
 from seriatim.recorder.truncation.holds import Hold
 from seriatim.recorder.truncation.resend_holds import ResendHolds
 from seriatim.sequencer.service.lag import Lag
@@ -146,6 +147,8 @@ class Recorder(LogBuilder[Endpoints]):
         )
         self._writer.segment_checkpoints = self._checkpointer.take_all
         self._resend_holds = ResendHolds(self.config.log, self.config.fix_hold_ns)
+        self._services = ServiceFile(self._recording, self.config.log)
+        self._services.update()
         self.watch = HashChecker(self.live)  # `live` has the running node's counters
         self.watch.skip_lost_sample(self.config.journal)
         self._output = output = self._checkpointer.output
@@ -191,6 +194,7 @@ class Recorder(LogBuilder[Endpoints]):
             raise
         self._follow_cluster_users()
         self._checkpointer.do_work()
+        self._services.update()
         self._is_commit_requested = is_commit_requested(self.config.log)
         super()._housekeeping(now)
 

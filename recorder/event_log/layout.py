@@ -1,12 +1,13 @@
 """The files in an event log's directory, and the keys in its segments.
 
     log.json                     the journal's cluster id and the row format
+    services.json                the table of services, from logic version 9 on (see ../service_file.py)
     start-4711                   empty; names the first seq that truncation has kept, if the log was ever truncated
     00000000000000000001.lmdb    a segment: the records from that seq to the start of the next segment
     0000000000000….snapshot      a publisher's state after that block
     *.claim                      a reader's position, which holds back truncation (see claim.py)
     *.lmdb-lock, writer.lock     as in a journal
-    00…1.lmdb.new, log.json.new  being created; garbage after a crash
+    00…1.lmdb.new, *.json.new    being created; garbage after a crash
     set-aside-0001/              segments that may not be rebuildable from the journal; readable as a separate log
 
 In a segment, one unnamed LMDB database holds the records and their indexes:
@@ -58,6 +59,7 @@ from seriatim.recorder.event_log.damage_report import report_damage
 FIRST_FORMAT, FORMAT = 1, 2
 """A log has the first format until it gets an anchor, so that older releases can read it for as long as possible."""
 START_PREFIX = "start-"
+SERVICES_NAME = "services.json"
 
 SEQ = struct.Struct(">Q")
 SEQ_MAX = 2**64 - 1
@@ -69,9 +71,9 @@ STATEMENTS, STATEMENT_HEADS, SESSION_CHUNKS, LATER_KINDS = b"{", b"|", b"}", b"~
 """Earlier releases ignore the kinds after `CHECKSUMS`, as this one does those from `LATER_KINDS` on."""
 COMMAND = struct.Struct(">IQ")
 """The value of an `EVENTLESS` entry: session and command number."""
-_UNFINISHED = re.compile(r"(\d{20}\.lmdb|\d{20}\.snapshot\.\d+|log\.json)\.new")
+_UNFINISHED = re.compile(r"(\d{20}\.lmdb|\d{20}\.snapshot\.\d+|(log|services)\.json)\.new")
 _LOG_FILE_NAME = re.compile(
-    r"\d{20}\.lmdb(-lock|\.new-lock)?|\d{20}\.snapshot|log\.json|.+\.claim|(start|set-aside)-\d+"
+    r"\d{20}\.lmdb(-lock|\.new-lock)?|\d{20}\.snapshot|(log|services)\.json|.+\.claim|(start|set-aside)-\d+"
 )
 _RECORD_KEY = struct.Struct(">cQ")
 _SESSION_KEY = struct.Struct(">cIQ")

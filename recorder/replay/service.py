@@ -13,7 +13,8 @@ a session's events, live orders or checkpoint to anyone who may log on to it. `I
 instruments to any user, and `NamedSessionsRequest` the user's own named sessions. `FixSessionsRequest` returns
 the FIX sessions that the user may log on to, `GatewaySessionsRequest` a selection of those and the HTTP sessions,
 and `FundsRequest`, `StatementRequest` and `OwnersRequest` the funds that it may see. `RepliesRequest` returns the
-replies to the requests of sessions that the user may log on to. A disabled user is refused.
+replies to the requests of sessions that the user may log on to, and `ServicesRequest` the services that it may see.
+A disabled user is refused.
 """
 
 import contextlib
@@ -47,6 +48,7 @@ from seriatim.recorder.replay.orders_source import OrdersSource
 from seriatim.recorder.replay.owners_source import OwnersSource
 from seriatim.recorder.replay.replies_source import RepliesSource
 from seriatim.recorder.replay.response import Response
+from seriatim.recorder.replay.services_source import ServicesSource
 from seriatim.recorder.replay.session import SWEEP_INTERVAL_S, ReplaySession
 from seriatim.recorder.replay.session_source import SessionSource
 from seriatim.recorder.replay.statement_source import StatementSource
@@ -73,6 +75,7 @@ from seriatim.schemas import (
     OwnersRequest,
     RepliesRequest,
     Roles,
+    ServicesRequest,
     StatementRequest,
     decode,
 )
@@ -102,6 +105,7 @@ Query = (
     | GatewaySessionsRequest
     | FundsRequest
     | RepliesRequest
+    | ServicesRequest
 )
 REQUESTER_ROLES = Roles.OBSERVE | Roles.PUBLISH | Roles.GATEWAY
 """A user with one of these may read the replies to its sessions."""
@@ -382,6 +386,8 @@ class ReplayService(Closeable):
 
     def _table_response(self, request: Query, barrier: ReadBarrier, trailer: bytes) -> Response:
         replica, table = self._replica, partial(TableSource, self._replica, barrier)
+        if isinstance(request, ServicesRequest):
+            return ServicesSource(replica, barrier, request.user or "", self._roles[request.user or ""])
         if isinstance(request, InstrumentsRequest):
             if _wants_minimums(trailer):
                 return table(replica.listings_with_minimums, Instruments)

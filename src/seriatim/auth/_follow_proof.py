@@ -15,6 +15,7 @@ from seriatim.schemas import (
     OrdersRequest,
     OwnersRequest,
     RepliesRequest,
+    ServicesRequest,
     StatementRequest,
 )
 
@@ -31,6 +32,7 @@ Request = (
     | GatewaySessionsRequest
     | FundsRequest
     | RepliesRequest
+    | ServicesRequest
 )
 
 PROTOCOL_VERSION = 3
