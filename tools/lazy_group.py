@@ -10,12 +10,14 @@ from seriatim.venue.runtime.signals import exit_on_interrupt
 
 class LazyGroup(click.Group):
     """Keeps a node from loading the benchmarks' dependencies. Each name in `summaries` is the `command` of the module
-    that is called `prefix` plus that name.
+    that is called `prefix` plus that name, or plus its entry in `modules`.
     """
 
-    def __init__(self, *, prefix: str, summaries: dict[str, str], **options: Any) -> None:
+    def __init__(
+        self, *, prefix: str, summaries: dict[str, str], modules: dict[str, str] | None = None, **options: Any
+    ) -> None:
         super().__init__(**options)
-        self._prefix, self._summaries = prefix, summaries
+        self._prefix, self._summaries, self._modules = prefix, summaries, modules or {}
 
     def list_commands(self, ctx: click.Context) -> list[str]:
         return [*self._summaries, *super().list_commands(ctx)]
@@ -24,7 +26,7 @@ class LazyGroup(click.Group):
         if cmd_name not in self._summaries:
             return super().get_command(ctx, cmd_name)
         with exit_on_interrupt():
-            command = import_module(self._prefix + cmd_name).command
+            command = import_module(self._prefix + self._modules.get(cmd_name, cmd_name)).command
         if ctx.parent is None and (on_loaded := ctx.obj):
             on_loaded()
         return command

@@ -27,7 +27,7 @@ COMMANDS = {
     "top": "Show live rates, latencies and process lag.",
     "sink": "Export orders and trades to PostgreSQL, Redis or Parquet.",
     "subscribe": "Print the messages of some topics.",
-    "service": "Run your own logic on the log, with failover.",
+    "service": "Run and manage your own logic on the log, with failover.",
     "codecs": "Generate Python codecs for your own SBE schema.",
     "fix": "Send a message to a FIX venue and print the responses.",
     "demo": "Run a node with simulated traders, then verify the replay.",
@@ -55,6 +55,7 @@ def print_version(context: click.Context, _: click.Parameter, is_given: bool) ->
     cls=LazyGroup,
     prefix="seriatim.tools.",
     summaries=COMMANDS,
+    modules={"service": "service_group"},
     context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 110},
 )
 @click.option(

@@ -169,12 +169,12 @@ def damage_segment(log: Path, first_seq: int) -> None:
 
 
 @contextmanager
-def node_without_ticks(journal: Path) -> Iterator[Client]:
+def node_without_ticks(journal: Path, **settings: Any) -> Iterator[Client]:
     """Run a node in this process, and yield a client. Seqs are predictable, because the node stamps no `Tick`."""
     with (
         external_driver(client_liveness_timeout_ns=DRIVER_SETTINGS["client_liveness_timeout_ns"]) as aeron_dir,
         ExitStack() as stack,  # closes the client after the node, so that the journal ends with its last command
-        Node(small_config(journal, aeron_dir, tick_interval_ns=NO_IDLE_TICKS_NS)),
+        Node(small_config(journal, aeron_dir, tick_interval_ns=NO_IDLE_TICKS_NS, **settings)),
     ):
         yield stack.enter_context(Client(ClientConfig(aeron_dir=aeron_dir, timeout_s=TIMEOUT_S)))
 
