@@ -6,6 +6,7 @@ journal ──▶ second engine ──▶ records ──▶ event log ──▶ 
 """
 
 import math
+import time
 from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
@@ -33,8 +34,10 @@ from seriatim.recorder.hash_check import HashChecker
 from seriatim.recorder.ledger import LedgerReplica, newest_snapshot_has_ledger, restore_with_ledger
 from seriatim.recorder.replay.context import RecorderContext
 from seriatim.recorder.service_file import ServiceFile
+from seriatim.recorder.service_lookup import local_table
 from seriatim.recorder.truncation.holds import Hold
 from seriatim.recorder.truncation.resend_holds import ResendHolds
+from seriatim.recorder.truncation.service_claims import ServiceClaims
 from seriatim.sequencer.service.lag import Lag
 from seriatim.sequencer.service.reload import check_reload
 
@@ -55,7 +58,7 @@ class Recorder(LogBuilder[Endpoints]):
     ) -> None:
         check_settings(config, RecorderConfig)
         super().__init__(config, on_progress=on_progress, stopped=stopped)
-        self._is_commit_requested = False
+        self._is_commit_requested = self._has_caught_up = False
         self.config = config
         self._certificate = read_server_certificate(config.tls_certificate, config.tls_key)
         self._store, self._cluster_settings = SettingsStore(config.journal), Settings()
@@ -148,7 +151,10 @@ class Recorder(LogBuilder[Endpoints]):
         self._writer.segment_checkpoints = self._checkpointer.take_all
         self._resend_holds = ResendHolds(self.config.log, self.config.fix_hold_ns)
         self._services = ServiceFile(self._recording, self.config.log)
-        self._services.update()
+        self._service_claims = ServiceClaims(
+            self.config.journal, self.config.log, self._seq + 1, local_table(self.config.log)
+        )
+        self._follow_services(time.monotonic())
         self.watch = HashChecker(self.live)  # `live` has the running node's counters
         self.watch.skip_lost_sample(self.config.journal)
         self._output = output = self._checkpointer.output
@@ -183,7 +189,16 @@ class Recorder(LogBuilder[Endpoints]):
 
     def _holds(self) -> list[Hold]:
         resend_holds = self._resend_holds.holds(self._recording.unconfirmed(), self._recording.state.time_ns)
-        return [*self._checkpointer.holds(), *resend_holds]
+        return [*self._checkpointer.holds(), *resend_holds, *self._service_claims.holds()]
+
+    def _follow_services(self, now: float) -> None:
+        self._has_caught_up = not self._is_stale and (self._has_caught_up or self._caught_up)
+        self._service_claims.update(self._services.read(), now, is_current=self._has_caught_up)
+        self._services.store()  # after the claims, which the next start takes for granted
+
+    def _on_commit(self) -> None:
+        self._follow_services(time.monotonic())  # before the recorder's own claim moves on
+        super()._on_commit()
 
     def _housekeeping(self, now: float) -> None:
         self.live.poll(self._follower.on_ring_since)
@@ -194,7 +209,7 @@ class Recorder(LogBuilder[Endpoints]):
             raise
         self._follow_cluster_users()
         self._checkpointer.do_work()
-        self._services.update()
+        self._follow_services(now)
         self._is_commit_requested = is_commit_requested(self.config.log)
         super()._housekeeping(now)
 

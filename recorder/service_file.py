@@ -21,25 +21,28 @@ class ServiceFile:
     def __init__(self, replica: Replica, folder: Path) -> None:
         self._native, self._path = replica.release(), folder / SERVICES_NAME
         self._log = ThrottledLog("seriatim.recorder")
-        self.table = ServiceTable()
-        """The table as of the last `update`."""
-        self._stored_at: tuple[int, bool] | None = None
-        self._stored: list[ServiceEntry] | None = None
+        self._table, self._is_recorded, self._is_stored = ServiceTable(), False, False
+        self._read_at: tuple[int, bool] | None = None
 
-    def update(self) -> None:
-        """Replace the file if anything has changed that a starting copy needs. After a failure the next call does."""
+    def read(self) -> ServiceTable:
+        """The replica's table. It is the same object until something changes that a starting copy needs."""
         is_recorded = self._native.state().logic_version >= SERVICES_LOGIC_VERSION
-        if (position := (self._native.services_seq(), is_recorded)) == self._stored_at:
+        if (position := (self._native.services_seq(), is_recorded)) != self._read_at:
+            table, self._read_at = ServiceTable.of(*self._native.services()), position
+            if is_recorded != self._is_recorded or _lasting(table) != _lasting(self._table):
+                self._table, self._is_recorded, self._is_stored = table, is_recorded, False
+        return self._table
+
+    def store(self) -> None:
+        """Bring the file up to the last `read`. After a failure the next call does."""
+        if self._is_stored:
             return
-        self.table = ServiceTable.of(*self._native.services())
-        lasting = [it._replace(settled_seq=0, outputs=0, holder="", is_logged_on=False) for it in self.table.entries]
         try:
-            if not is_recorded:
-                self._path.unlink(missing_ok=True)
-            elif lasting != self._stored:
+            if self._is_recorded:
                 self._write()
-                self._stored = lasting
-            self._stored_at = position
+            else:
+                self._path.unlink(missing_ok=True)
+            self._is_stored = True
         except OSError as error:
             self._log.warning("the table of services cannot be written", path=str(self._path), error=str(error))
 
@@ -48,9 +51,13 @@ class ServiceFile:
         try:
             with open(unfinished, "wb", opener=open_new) as file:
                 os.fchmod(file.fileno(), file_mode(self._path.parent))
-                file.write(self.table.encode())
+                file.write(self._table.encode())
             unfinished.replace(self._path)
         except OSError:
             with suppress(OSError):
                 unfinished.unlink()
             raise
+
+
+def _lasting(table: ServiceTable) -> list[ServiceEntry]:
+    return [entry._replace(settled_seq=0, outputs=0, holder="", is_logged_on=False) for entry in table.entries]

@@ -41,8 +41,8 @@ def query_table(config: ClientConfig, *, check: Callable[[], None] = lambda: Non
     return ServiceTable.decode(bytes(RecorderQuery(config, "the services", [form], **options).result(check).payload))
 
 
-def journal_table(journal: Path, key: bytes) -> ServiceTable:
-    """The table at the end of a journal. Raises as `restore_replica`."""
-    with JournalReader(journal) as reader, restore_replica(reader, key, log) as replica:
-        replay(remaining_blocks(reader), replica)
+def journal_table(journal: Path, key: bytes, last_index: int | None = None) -> ServiceTable:
+    """The table at the end of a journal, or after the block `last_index`. Raises as `restore_replica`."""
+    with JournalReader(journal) as reader, restore_replica(reader, key, log, last_index=last_index) as replica:
+        replay(remaining_blocks(reader, last_index), replica)
         return ServiceTable.of(*replica.release().services())

@@ -19,7 +19,7 @@ from seriatim.cluster.peer_service.source import Source, Stopped
 from seriatim.config import NodeConfig
 from seriatim.journal import JournalDamaged, JournalWriter, Meta, OutOfOrder
 from seriatim.journal.format.position import Position
-from seriatim.journal.storage.claims import readers
+from seriatim.journal.storage.claims import readers, replace_service_claims
 from seriatim.journal.storage.lock import WriterLock, preventing_truncation
 from seriatim.recorder.truncation.truncate import is_nearly_full
 from seriatim.sequencer.node.conductor import open_writer
@@ -99,6 +99,8 @@ class Copier:
         # No journal may have a block without its origin and its skip, so they are stored first. They are requested
         # last, because the source may still be copying them itself.
         self._adopt_origin(source)
+        if values and position.index == 0:  # the recorder learns of a service only after the blocks that it needs
+            replace_service_claims(self._config.journal, source.service_claims())
         if (skips := source.inventory().skips).keys() - meta.skips().keys():
             values = usable_blocks(values, position.index + 1, position)
             end = Position.after_stored(values[-1]) if values else position

@@ -3,10 +3,11 @@
 No segment is ever deleted: one that is damaged, or that precedes a gap, is moved to the directory `set-aside`.
 """
 
+import bisect
 import errno
 import itertools
 import os
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
@@ -24,6 +25,7 @@ from seriatim.journal.format.layout import KEY, scan, segment_path, snapshot_pat
 from seriatim.journal.format.packing import restored
 from seriatim.journal.format.position import Position
 from seriatim.journal.maintenance.recovery import PAGE_OVERHEAD_FACTOR, trim_and_sync
+from seriatim.journal.storage.claims import replace_service_claims
 from seriatim.journal.storage.environment import TREE_BYTES, create_environment
 from seriatim.journal.storage.preallocation import adopt, discard
 from seriatim.journal.system.disk_space import NO_SPACE
@@ -127,11 +129,12 @@ def set_aside(path: Path, *, stays: bool = False) -> None:
 
 
 def copy_snapshot(source: Source, meta: Meta, key: bytes, from_index: int) -> tuple[int, int, list[bytes]]:
-    """Store the source's skips, and its newest valid snapshot taken after block `from_index` or a later one. Return the
-    snapshot's index, and the first index and the values of blocks that link it to the log. Raises PeerError.
+    """Store the source's skips, its services' claims, and a valid snapshot taken after block `from_index` or a later
+    one: the newest, unless a service needs an older one. Return the snapshot's index, and the first index and the
+    values of blocks that link it to the log. Raises PeerError.
     """
-    folder = meta.path.parent
-    for index in reversed(source.inventory().snapshots):
+    folder, claims = meta.path.parent, source.service_claims()
+    for index in _by_preference(source.inventory().snapshots, claims.values()):
         if index < from_index or not (values := _linking_blocks(source, index)):
             continue
         first_block = Block(restored(values[0]))
@@ -145,10 +148,17 @@ def copy_snapshot(source: Source, meta: Meta, key: bytes, from_index: int) -> tu
             log.warning("snapshot skipped", error=f"member {source.member_id}, after block {index}: {error}")
             continue
         store_skips(meta, source.inventory().skips, key, Position.after_stored(values[-1]).next_seq)
+        replace_service_claims(folder, {name: max(claimed, index) for name, claimed in claims.items()})
         write_atomically(snapshot_path(folder, index), data, lambda fd: os.fchmod(fd, file_mode(folder)))
         log.info("snapshot copied", member=source.member_id, index=index, bytes=len(data))
         return index, first_block.index, values
     raise NotSupplied(f"it has neither block {from_index} nor a later snapshot that can be used")
+
+
+def _by_preference(snapshots: list[int], claimed: Collection[int]) -> list[int]:
+    """The snapshots that precede all `claimed` history, newest first, and then the others, which lose ever more."""
+    count = bisect.bisect_right(snapshots, min(claimed)) if claimed else len(snapshots)
+    return [*reversed(snapshots[:count]), *snapshots[count:]]
 
 
 def _linking_blocks(source: Source, index: int) -> list[bytes]:

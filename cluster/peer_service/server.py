@@ -58,6 +58,7 @@ from seriatim.errors import ConfigError
 from seriatim.journal import JournalError, Meta
 from seriatim.journal.conversion import whole_log_end
 from seriatim.journal.format.layout import scan, snapshot_path
+from seriatim.journal.storage.claims import service_claims
 
 HANDSHAKES_MAX = STRANGERS_MAX = USER_CONNECTIONS_MAX = 32
 """Limits on connections: in their handshakes, without any credential, and of each user other than the operator."""
@@ -239,6 +240,8 @@ class PeerServer:
                 return relay(self._calls, name, Call(fields, caller)), b""
             case {"do": "change", "change": dict(fields)}:
                 return self._change(fields), b""
+            case {"get": "inventory", "service_claims": True}:
+                return {"service_claims": service_claims(self._journal)}, b""
             case {"get": "inventory"}:
                 return self._inventory() | {"publisher_snapshots": sorted(publisher_snapshots(self._journal))}, b""
             case {"get": "end"}:

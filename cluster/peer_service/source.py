@@ -29,6 +29,7 @@ from seriatim.cluster.peer_service.protocol import (
 )
 from seriatim.cluster.peer_service.tls import KeyLogon, PeerTls, PinnedAuthority, TlsSocket
 from seriatim.journal.format.position import Position
+from seriatim.journal.storage.claims import SERVICE_CLAIM
 
 POLL_S = 0.05
 """Interval at which a wait for a response checks for a stop."""
@@ -121,6 +122,11 @@ class Source(Closeable):
         fields, _ = self._request(get="inventory")
         skips = {int(seq): bytes.fromhex(value) for seq, value in fields["skips"].items()}
         return Inventory(fields["first"], fields["snapshots"], skips)
+
+    def service_claims(self) -> dict[str, int]:
+        """The index of each service's claim on the member's journal. An earlier release has none."""
+        claims = self._request(get="inventory", service_claims=True)[0].get("service_claims", {})
+        return {name: int(index) for name, index in claims.items() if SERVICE_CLAIM.fullmatch(name)}
 
     def origin(self) -> tuple[int, dict[int, bytes]]:
         """The journal's `created_ns`, and the IR of each schema version that its frames may have."""

@@ -30,6 +30,7 @@ from seriatim.journal.maintenance.segment_check import check_segments
 from seriatim.journal.maintenance.verification import disk_mismatch
 from seriatim.journal.reader import JournalReader
 from seriatim.journal.storage.bounds import journal_end
+from seriatim.journal.storage.claims import replace_service_claims, service_claims
 from seriatim.journal.storage.environment import create_environment
 from seriatim.journal.storage.lock import WriterLock, preventing_truncation
 from seriatim.journal.storage.meta import Meta, copy_meta
@@ -92,15 +93,19 @@ def copy_parts(
     on_progress: Callable[[int], None],
     snapshots: Collection[int],
 ) -> BackupResult:
-    """Copy the existing blocks within the ascending `parts`, and the existing snapshots among `snapshots`."""
+    """Copy the existing blocks within the ascending `parts`, the existing snapshots among `snapshots`, and the
+    services' claims.
+    """
     try:
         _prepare_target(reader, target, parts[0].start)
         with closing(WriterLock(target)), ExitStack() as stack:
-            pinned = {}
-            for index in scan(reader.folder).snapshots[-SNAPSHOTS_PINNED:]:
+            pinned, claims = {}, service_claims(reader.folder)
+            for index in {*scan(reader.folder).snapshots[-SNAPSHOTS_PINNED:], *claims.values()}:
                 with suppress(FileNotFoundError):
                     pinned[index] = stack.enter_context(snapshot_path(reader.folder, index).open("rb"))
-            return _Backup(reader, target, parts, on_progress).run(snapshots, pinned)
+            result = _Backup(reader, target, parts, on_progress).run(snapshots, pinned)
+            replace_service_claims(target, claims)
+            return result
     except (OSError, lmdb.Error) as error:
         code = error.code if isinstance(error, lmdb.Error) else error.errno
         if code in NO_SPACE:

@@ -8,11 +8,13 @@ The file is fixed-length JSON, overwritten in place so that the lock is kept. An
 import hashlib
 import json
 import os
+import re
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any, Protocol
+from urllib.parse import quote
 
 from seriatim._common.closeable import Closeable
 from seriatim.journal.format.layout import claim_path, scan
@@ -21,6 +23,8 @@ from seriatim.journal.system.permissions import file_mode
 
 LENGTH_BYTES = 4_096
 LOCK_TIMEOUT_S = 0.5
+SERVICE_CLAIM = re.compile(r"service-[\w.~%-]+@[\w.~%-]*", re.ASCII)
+"""The names of the claims that recorders keep for services (see `recorder/truncation/service_claims.py`)."""
 
 
 class WarningLogger(Protocol):
@@ -120,6 +124,45 @@ def readers(journal: Path) -> list[ClaimStatus]:
             record = _read(path) or ClaimRecord(path.stem, "", 0, lapses=False)
             statuses.append(ClaimStatus(path, record, _is_locked(path)))
     return statuses
+
+
+def service_claim_name(service: str, user: str) -> str:
+    """The name of a service's claims. The operator's name is empty."""
+    return f"service-{quote(service, safe='')}@{quote(user, safe='')}"
+
+
+def service_claims(folder: Path) -> dict[str, int]:
+    """Map the name of each service's claim to its index. Raises OSError."""
+    claims = {}
+    for path in scan(folder).claims:
+        if SERVICE_CLAIM.fullmatch(path.stem):
+            with suppress(FileNotFoundError):  # released since the scan
+                claims[path.stem] = record.index if (record := _read(path)) else 0
+    return claims
+
+
+def place_claim(folder: Path, name: str, index: int) -> None:
+    """Create or move a claim that no process holds, and that may therefore lapse. Raises OSError."""
+    path, mode = claim_path(folder, name), file_mode(folder)
+    fd = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_CLOEXEC, mode)
+    try:
+        if not os.fstat(fd).st_size:
+            os.fchmod(fd, mode)  # whatever the umask, because a backup reads it
+        _write(fd, ClaimRecord(name, "", index, lapses=True))
+    except OSError:
+        if not os.fstat(fd).st_size:  # an unreadable claim would never lapse
+            path.unlink()
+        raise
+    finally:
+        os.close(fd)
+
+
+def replace_service_claims(folder: Path, claims: dict[str, int]) -> None:
+    """Make `claims` the only ones of services. Raises OSError."""
+    for name, index in claims.items():
+        place_claim(folder, name, index)
+    for name in service_claims(folder).keys() - claims.keys():
+        claim_path(folder, name).unlink(missing_ok=True)
 
 
 def lower_claims(folder: Path, index: int) -> None:

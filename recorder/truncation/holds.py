@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from seriatim.config import RetentionPolicy
 from seriatim.journal.format.layout import scan, segment_path
-from seriatim.journal.storage.claims import WarningLogger, readers
+from seriatim.journal.storage.claims import SERVICE_CLAIM, WarningLogger, readers
 from seriatim.journal.storage.meta_pages import used_bytes
 
 SEGMENTS_MIN = 2
@@ -98,6 +98,8 @@ def claim_holds(folder: Path, unit: str, log: WarningLogger, *, lapse_before: in
             continue
         state = "is running" if reader.is_alive else "is not running"
         reason = f"{reader.name}, which {state}, has read it up to {unit} {claimed.index}"
+        if SERVICE_CLAIM.fullmatch(reader.name):
+            reason = f"a new copy of {reader.name} needs what follows {unit} {claimed.index}"
         yield Hold(reader.name, claimed.index + 1, reason)
 
 

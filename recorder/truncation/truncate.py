@@ -5,6 +5,7 @@ removed only if an event log holds its events, which is verified by reading them
 any segment is removed, and segments are removed oldest first, so a power cut always leaves a valid journal.
 """
 
+from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
@@ -99,13 +100,13 @@ def failure_result(folder: Path, policy: RetentionPolicy) -> TruncationResult:
     return _result(folder, Excess(folder, policy, partial(_end_time_ns, folder)), [Hold("error", 0, "it failed")], 0)
 
 
-def first_index_kept(folder: Path, policy: RetentionPolicy, end_index: int) -> int:
+def first_index_kept(folder: Path, policy: RetentionPolicy, end_index: int, claimed: Iterable[int] = ()) -> int:
     """The first block of a copy that obeys `policy`, and can be replayed from the last `SNAPSHOTS_MIN` snapshots
-    before block `end_index`. Raises `JournalError`, OSError.
+    before block `end_index`, and from those after the `claimed` blocks. Raises `JournalError`, OSError.
     """
     excess = Excess(folder, policy, partial(_end_time_ns, folder))
     snapshots = [index for index in scan(folder).snapshots if index < end_index][-SNAPSHOTS_MIN:]
-    first_needed = min(min(snapshots, default=0) + 1, end_index - 1)
+    first_needed = min(min(snapshots, default=0) + 1, end_index - 1, *(index + 1 for index in claimed))
     removed = len(excess.removable(Hold("snapshots", first_needed, "a replay starts from them")))
     return min(excess.segments[removed:], default=1)
 

@@ -33,7 +33,7 @@ from seriatim.journal import Block, JournalDamaged, JournalReader, JournalWriter
 from seriatim.journal.format.layout import NEWEST_FORMAT, scan, segment_path, snapshot_path
 from seriatim.journal.format.packing import stored_value
 from seriatim.journal.member import MEMBER_WAL_BYTES_MIN, read_stored
-from seriatim.journal.storage.claims import readers
+from seriatim.journal.storage.claims import place_claim, readers, service_claims
 from seriatim.journal.storage.preallocation import discard
 from seriatim.sequencer.node import Node
 from seriatim.sequencer.node.conductor import open_writer, recover_replica
@@ -504,3 +504,18 @@ def test_a_current_members_address_is_kept_if_an_outdated_file_lacks_it(members:
     catch_up(lambda: service.cluster, 1, members.config(1), BLOCKS, members.stop)
     members.assert_recovers()
     assert ids_after(original, **membership(1, 2)) == [1, 2, 3]
+
+
+@pytest.mark.system
+@pytest.mark.parametrize(("first_index", "claimed"), [(1, 0), (11, 15)])
+def test_a_new_member_copies_the_history_and_the_claims_of_services(members: Members, first_index: int, claimed: int):
+    members.store(2, BLOCKS)
+    members.truncate(2, first_index, 12, 15, 25, 35)
+    claims = {"service-a@": claimed, "service-b@ann": 25}
+    for name, index in claims.items():
+        place_claim(members.journal(2), name, index)
+    members.serve(2)
+    members.wait_served(2)
+    members.catch_up()
+    members.assert_recovers(max(claimed, 1))
+    assert (service_claims(members.own), scan(members.own).snapshots) == (claims, [claimed] * bool(claimed))

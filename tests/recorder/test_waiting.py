@@ -131,6 +131,7 @@ def test_queries_wait_for_the_seq_that_they_must_reflect(venue: Venue):
         venue.ask(request, reflecting(venue.seq + BLOCKS + 1))
         for request in (
             schemas.InstrumentsRequest,
+            schemas.ServicesRequest,
             partial(schemas.RepliesRequest, requests=b""),
             partial(schemas.OrdersRequest, session=QUIET, last_event=0, epoch=0),
             partial(schemas.FundsRequest, session=0, all_owners=Boolean.FALSE, **owner),

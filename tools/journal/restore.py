@@ -19,7 +19,7 @@ from seriatim.journal.maintenance.backup import NO_END, backup
 from seriatim.journal.maintenance.comparison import compare
 from seriatim.journal.maintenance.staging import Staging
 from seriatim.journal.storage.bounds import journal_end, journal_start, last_stamp
-from seriatim.journal.storage.claims import readers
+from seriatim.journal.storage.claims import readers, replace_service_claims
 from seriatim.journal.storage.lock import check_unlocked
 from seriatim.journal.storage.meta import Meta
 from seriatim.tools.journal.options import JOURNAL, KEY_FILE
@@ -51,7 +51,9 @@ class RestoreResult:
 @click.command("restore", short_help="Replace a journal with its backup.")
 @click.argument("source", metavar="COPY", type=NonEmptyPath(file_okay=False))
 @JOURNAL
-@keep_option("Restore only this many GiB from the end of the backup, and what the last two snapshots need.")
+@keep_option(
+    "Restore only this many GiB from the end of the backup, and what its services and last two snapshots need."
+)
 @option(
     "--before",
     "before_seq",
@@ -123,7 +125,7 @@ def restore(
     _check_replaceable(source, staging)
     end_index = NO_END if before_seq is None else _first_discarded_block(source, before_seq)
     with staging.open() as staged:
-        _copy(source, staged, keep_bytes, end_index, on_progress)
+        _copy(source, staged, _first_kept_block(source, key, keep_bytes, end_index), end_index, on_progress)
         result = _replay(staging, key, cut_from=None if before_seq is None else source)
         comparison = compare(staged, folder)
         if halt:
@@ -142,9 +144,13 @@ def restore(
 
 
 def _replay(staging: Staging, key: bytes, cut_from: Path | None) -> RestoreResult:
-    """Describe the staged journal. If it is `cut_from` a longer one, it skips that one's generations."""
+    """Describe the staged journal, and claim what its services need. If it is `cut_from` a longer one, it skips that
+    one's generations.
+    """
     from seriatim.cluster.settings import inherited  # noqa: PLC0415 - loads the engine
     from seriatim.engine.funds import read_funds  # noqa: PLC0415
+    from seriatim.recorder.service_table import ServiceTable  # noqa: PLC0415
+    from seriatim.recorder.truncation.service_claims import journal_claims, needed_seqs  # noqa: PLC0415
     from seriatim.sequencer.recovery.generation import skip_discarded_generations, trading_counts  # noqa: PLC0415
     from seriatim.sequencer.recovery.replay import remaining_blocks, replay  # noqa: PLC0415
     from seriatim.sequencer.recovery.snapshot_store import restore_replica  # noqa: PLC0415
@@ -154,8 +160,10 @@ def _replay(staging: Staging, key: bytes, cut_from: Path | None) -> RestoreResul
         state, counts = replica.state, trading_counts(replica.linked_listings())
         missing_key = inherited.missing_key_warning(staging.folder, inherited.sealed_settings(replica))
         has_funds = bool(read_funds(replica.write_funds(owner="")).assets)
+        needs = needed_seqs(ServiceTable.of(*replica.release().services()))
         if cut_from is not None and (last := last_stamp(cut_from)) is not None:
             skip_discarded_generations(reader.meta, replica, last.epoch, last.time_ns)
+    replace_service_claims(staging.path, journal_claims(staging.path, needs))
     warnings = [inherited.lost_revocations_warning(state.seq), *filter(None, [missing_key])]
     if has_funds:
         warnings.append(
@@ -195,12 +203,18 @@ def _first_discarded_block(source: Path, seq: int) -> int:
         return last_kept.index + 1
 
 
-def _copy(
-    source: Path, staged: Path, keep_bytes: int | None, end_index: int, on_progress: Callable[[int], None]
-) -> None:
-    from seriatim.recorder.truncation.truncate import first_index_kept  # noqa: PLC0415 - loads the engine
+def _first_kept_block(source: Path, key: bytes, keep_bytes: int | None, end_index: int) -> int:
+    from seriatim.recorder.service_lookup import journal_table  # noqa: PLC0415 - loads the engine
+    from seriatim.recorder.truncation.service_claims import journal_claims, needed_seqs  # noqa: PLC0415
+    from seriatim.recorder.truncation.truncate import first_index_kept  # noqa: PLC0415
 
-    first_index = 1 if keep_bytes is None else first_index_kept(source, RetentionPolicy(keep_bytes), end_index)
+    if keep_bytes is None:
+        return 1
+    claims = journal_claims(source, needed_seqs(journal_table(source, key, end_index - 1)))
+    return first_index_kept(source, RetentionPolicy(keep_bytes), end_index, claims.values())
+
+
+def _copy(source: Path, staged: Path, first_index: int, end_index: int, on_progress: Callable[[int], None]) -> None:
     try:
         backup(source, staged, on_progress, first_index=first_index, end_index=end_index)
     except JournalFull as error:
