@@ -6,7 +6,9 @@ from typing import NamedTuple
 from seriatim._core.bus import Selection
 
 MARK = b"messages"
-HEADER = struct.Struct("<8sqI?")
+HEADER = struct.Struct("<8sqIB")
+PRIVATE = 2
+"""The header's last field is this, or else `is_selective`."""
 HEARTBEAT_INTERVAL_S = 0.15
 """The least time between a subscriber's heartbeats. After four that are missing, it changes to another recorder."""
 
@@ -23,6 +25,10 @@ class BusRequest(NamedTuple):
     """The session whose replies are selected. Without this and without topics, all messages are."""
     from_time_ns: int = 0
     """If not 0, the start position, in place of a seq."""
+    is_private: bool = False
+    """True for a service whose user may not observe, with `is_selective` False. A recorder then sends the selected
+    messages and the commands of that user's services, and no other event. Without topics, no topic is selected.
+    """
 
     @property
     def is_for_replies(self) -> bool:
@@ -31,7 +37,8 @@ class BusRequest(NamedTuple):
 
     def selection(self) -> Selection:
         """The choice of messages. Raises ValueError for an invalid topic."""
-        return Selection(list(self.topics) if self.topics or self.recipient else None, self.recipient)
+        selects_all = not (self.topics or self.recipient or self.is_private)
+        return Selection(None if selects_all else list(self.topics), self.recipient)
 
     @classmethod
     def decode(cls, trailer: bytes) -> "BusRequest | None":
@@ -40,8 +47,9 @@ class BusRequest(NamedTuple):
             return None
         if len(trailer) < HEADER.size:
             raise ValueError("the request for messages is incomplete")
-        _, from_time_ns, recipient, is_selective = HEADER.unpack_from(trailer)
-        topics = trailer[HEADER.size :].decode()
-        request = cls(is_selective, tuple(topics.split("\0")) if topics else (), recipient, from_time_ns)
+        _, from_time_ns, recipient, form = HEADER.unpack_from(trailer)
+        text = trailer[HEADER.size :].decode()
+        topics = tuple(text.split("\0")) if text else ()
+        request = cls(form not in (0, PRIVATE), topics, recipient, from_time_ns, form == PRIVATE)
         request.selection()
         return request

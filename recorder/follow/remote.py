@@ -89,7 +89,9 @@ class RemoteSource:
         def open_stream(link: core.Link, position: Position) -> "core.Read[StreamOutput]":
             from_time_ns = wanted.from_time_ns if position[1] == start[0] else 0
             selection, with_events = wanted.selection(), not wanted.is_selective
-            return link.READ.subscribe(link, selection, with_events, from_time_ns, position, config.timeout_s)
+            return link.READ.subscribe(
+                link, selection, with_events, wanted.is_private, from_time_ns, position, config.timeout_s
+            )
 
         return cls(shared or RecorderList.of_client(config), open_stream, start, shared=shared is not None)
 

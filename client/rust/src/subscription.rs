@@ -71,8 +71,11 @@ impl Subscription {
         let (selection, mut position) = (Selection { topics, recipient: 0 }, first_position(&link, start, timeout_ns)?);
         let from_time_ns = if let Start::TimeNs(time_ns) = start { time_ns.max(1) } else { 0 };
         let read = loop {
-            let content =
-                Content::Messages(Subscriber { selection: Some(selection.clone()), with_events: false, from_time_ns });
+            let content = Content::Messages(Subscriber {
+                selection: Some(selection.clone()),
+                from_time_ns,
+                ..Default::default()
+            });
             let read = RunningRead::start(&link, Read::stream(content, position, timeout_ns))?;
             match read.output() {
                 Err(ReadError::Gone { oldest, .. }) if start == Start::Beginning && oldest > position.next_seq => {

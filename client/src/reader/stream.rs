@@ -21,8 +21,10 @@ use std::mem::offset_of;
 pub const SUBSCRIBER_MARK: &[u8] = b"messages";
 /// Recorders of earlier schema versions would ignore that trailer.
 const SUBSCRIBER_SCHEMA_VERSION: u16 = 7;
+/// Recorders of earlier schema versions would take a private request for a selective one.
+const PRIVATE_SCHEMA_VERSION: u16 = 8;
 /// A request must fit one datagram. With longer topics the recorder sends all messages, and the subscriber selects.
-const TOPICS_BYTES_MAX: usize = 896;
+pub(super) const TOPICS_BYTES_MAX: usize = 896;
 /// The silence after which a follower and a subscriber change to another recorder. They get a heartbeat every second
 /// and every 150 ms. Silence is the only sign of a failed member, because its recorder sends through its media driver.
 const FOLLOWER_SILENCE_NS: i64 = 2 * SECOND_NS;
@@ -55,19 +57,22 @@ pub struct Subscriber {
     pub selection: Option<Selection>,
     /// True if it also needs the other events, and the bus commands that [`Selection::omits`] keeps.
     pub with_events: bool,
+    /// True if, of those events and commands, it needs only the ones of its user's services.
+    pub is_private: bool,
     /// If not 0, the stream begins shortly before this time, in place of its start position.
     pub from_time_ns: i64,
 }
 
 impl Subscriber {
-    fn trailer(&self) -> Vec<u8> {
+    fn trailer(&self, schema_version: u16) -> Vec<u8> {
         let topics = self.selection.iter().flat_map(|it| it.topics.iter().flatten().map(String::as_str));
-        let (topics, recipient) = match Vec::from_iter(topics).join("\0") {
-            topics if topics.len() > TOPICS_BYTES_MAX => (String::new(), 0),
-            topics => (topics, self.selection.as_ref().map_or(0, |selection| selection.recipient)),
+        let (topics, recipient, is_private) = match Vec::from_iter(topics).join("\0") {
+            topics if topics.len() > TOPICS_BYTES_MAX => (String::new(), 0, false),
+            topics => (topics, self.selection.as_ref().map_or(0, |selection| selection.recipient), self.is_private),
         };
-        let (time, is_selective) = (self.from_time_ns.to_le_bytes(), [(!self.with_events).into()]);
-        [SUBSCRIBER_MARK, &time, &recipient.to_le_bytes(), &is_selective, topics.as_bytes()].concat()
+        let form = if is_private && schema_version >= PRIVATE_SCHEMA_VERSION { 2 } else { (!self.with_events).into() };
+        [SUBSCRIBER_MARK, &self.from_time_ns.to_le_bytes(), &recipient.to_le_bytes(), &[form], topics.as_bytes()]
+            .concat()
     }
 }
 
@@ -228,7 +233,7 @@ impl Exchange for Stream {
             Content::Events { is_attributed: false } => (FollowContent::Events, Vec::new()),
             Content::Events { is_attributed: true } => (FollowContent::Events, ATTRIBUTION_MARK.into()),
             Content::Messages(_) if challenge.schema_version < SUBSCRIBER_SCHEMA_VERSION => return None,
-            Content::Messages(subscriber) => (FollowContent::Events, subscriber.trailer()),
+            Content::Messages(subscriber) => (FollowContent::Events, subscriber.trailer(challenge.schema_version)),
         };
         let Position { journal, next_seq, next_index, epoch, time_ns } = self.position;
         let request = Request::encode(|buffer, proof| {

@@ -78,7 +78,13 @@ class Read(Generic[_T_co]):
     ) -> Read[StreamOutput]: ...
     @staticmethod
     def subscribe(
-        link: Link, selection: Selection, with_events: bool, from_time_ns: int, start: Position, timeout_s: float
+        link: Link,
+        selection: Selection,
+        with_events: bool,
+        is_private: bool,
+        from_time_ns: int,
+        start: Position,
+        timeout_s: float,
     ) -> Read[StreamOutput]: ...
     @property
     def id(self) -> int: ...

@@ -99,11 +99,13 @@ impl Read {
         link: &Link,
         selection: &SelectionHandle,
         with_events: bool,
+        is_private: bool,
         from_time_ns: i64,
         start: StartPosition,
         timeout_s: f64,
     ) -> PyResult<Self> {
-        let content = Content::Messages(Subscriber { selection: Some(selection.0.clone()), with_events, from_time_ns });
+        let selection = Some(selection.0.clone());
+        let content = Content::Messages(Subscriber { selection, with_events, is_private, from_time_ns });
         Self::start(link, reader::Read::stream(content, start.into(), link.0.nanoseconds(timeout_s)))
     }
 

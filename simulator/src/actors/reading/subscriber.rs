@@ -99,7 +99,7 @@ fn at(next_seq: u64) -> Position {
 /// Only a stream of events can begin within a command.
 fn choose_content(session: u32, is_between_commands: bool, random: &mut Random) -> Content {
     let messages = |selection: Option<_>| {
-        Content::Messages(Subscriber { with_events: selection.is_none(), selection, from_time_ns: 0 })
+        Content::Messages(Subscriber { with_events: selection.is_none(), selection, ..Subscriber::default() })
     };
     let topics = |topics: &[&str]| Some(topics.iter().map(|topic| topic.to_string()).collect());
     match random.below(if is_between_commands { 8 } else { 2 }) {
