@@ -14,6 +14,7 @@ from seriatim._core.member import Member
 from seriatim._core.tls import ServerCertificate
 from seriatim.aeron import Counter
 from seriatim.auth._holders import Holders
+from seriatim.auth._topics import topic_lists
 from seriatim.cluster.certificates import TlsContext, tls_context
 from seriatim.cluster.config import ClusterConfig
 from seriatim.cluster.failure_detector import FailureDetector
@@ -290,6 +291,7 @@ def _settings_digest(config: NodeConfig) -> int:
     settings = (config.key, config.retiring_key, users, config.listed_users_only, config.session_expiry_ns)
     if config._has_key_limits:  # with the defaults, the digest equals that of release 0.4.0
         settings += (config.idempotency_keys, config.idempotency_key_life_ns)
+    settings += tuple(sorted((user.name, *topic_lists(user).items()) for user in config.users if topic_lists(user)))
     return int.from_bytes(hashlib.sha256(repr(settings).encode()).digest()[:8])
 
 

@@ -202,7 +202,8 @@ impl std::error::Error for PublishError {}
 fn message_reject_text(reason: RejectReason) -> String {
     String::from(match reason {
         RejectReason::NotAllowed => {
-            "the user lacks the role `publish`; ask the operator for it, then log on again and use a new key, if any"
+            "the user lacks the role `publish`, or the role `topics` with this topic in its `publish-topics` (for a \
+             reply, `reply-topics`); ask the operator. A new role needs a new logon, and below logic version 9 a new key"
         }
         RejectReason::UnknownCommand => {
             "messages need logic version 8; upgrade the venue, and raise its logic version as \

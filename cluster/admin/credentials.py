@@ -9,6 +9,7 @@ from pathlib import Path
 
 from seriatim._reload.apply import TIMEOUT_S, UP_TIMEOUT_S, Outcome
 from seriatim._reload.change import Change
+from seriatim.auth._topics import TOPIC_LISTS, TOPICS_LOGIC_VERSION
 from seriatim.cluster.access import (
     ClusterAccess,
     KeyRefused,
@@ -19,7 +20,7 @@ from seriatim.cluster.peer_service.protocol import REQUEST_BYTES_MAX, Authentica
 from seriatim.cluster.peer_service.source import Source
 from seriatim.cluster.settings.commands import TARGET_KINDS
 from seriatim.cluster.settings.table import SETTINGS_LOGIC_VERSION
-from seriatim.cluster.settings.users.entries import OPERATOR, revocation
+from seriatim.cluster.settings.users.entries import OPERATOR, revocation, topics_not_held
 from seriatim.errors import ConfigError, NoAnswer
 
 CONNECT_TIMEOUT_S = 10.0
@@ -45,6 +46,8 @@ class Delivery:
         Raises ConfigError or NoAnswer.
         """
         logic_version = max(status.get("logic_version", 0) for status in self._statuses)
+        if 0 < logic_version < TOPICS_LOGIC_VERSION and any(map(change.table.get, TOPIC_LISTS)):
+            raise topics_not_held(change.name)  # an older member would ignore them
         if change.target not in TARGET_KINDS or 0 < logic_version < SETTINGS_LOGIC_VERSION:
             return None
         in_use = None if self._access.key is None else revocation(OPERATOR, self._access.key.hex())

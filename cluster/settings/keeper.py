@@ -18,6 +18,7 @@ from seriatim.cluster.peer_service.source import Source, Stopped
 from seriatim.cluster.settings.sealing import key_id
 from seriatim.cluster.settings.store import SettingsStore
 from seriatim.cluster.settings.table import SETTINGS_LOGIC_VERSION, Plan, Settings, SettingsNotHeld
+from seriatim.cluster.settings.users.entries import check_topics_held
 from seriatim.cluster.status import local_tls
 from seriatim.errors import NoAnswer, SeriatimError
 
@@ -154,6 +155,8 @@ class SettingsKeeper(Closeable):
         before = _request(change, self.current, revision=0, changes={})
         if not (changes := before.differing(plan(before))):
             return before
+        if logic_version := self.service.status.get("logic_version"):  # here, because an older leader does not check
+            check_topics_held(before, changes, logic_version)
         after = _request(change, before, revision=before.revision, changes=changes)
         if after.differing(changes):
             raise PeerError("the leader has not committed it")

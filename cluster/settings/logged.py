@@ -10,6 +10,7 @@ from contextlib import suppress
 
 from seriatim._common.deltas import changes_between
 from seriatim._common.log import Log
+from seriatim.auth._topics import TOPICS_LOGIC_VERSION, topic_lists
 from seriatim.cluster.authority.state import authority_of
 from seriatim.cluster.member_run import MemberRun
 from seriatim.cluster.peer_service.calls import Call, Handler, is_member
@@ -80,6 +81,9 @@ class LoggedSettings:
                 config, logic_version = self._files.effective(settings), self._run.status.get("logic_version", 0)
                 if config._has_key_limits and 0 < logic_version < KEY_LIMITS_LOGIC_VERSION:
                     log.warning("the settings of idempotency keys apply only once every member is upgraded",
+                                logic_version=logic_version)  # fmt: skip
+                if 0 < logic_version < TOPICS_LOGIC_VERSION and any(map(topic_lists, config.users)):
+                    log.warning("users may publish on their topics only once every member is upgraded",
                                 logic_version=logic_version)  # fmt: skip
                 revision = self._sealed.revision
                 self._run.set_users(config, node_rules(settings), revision, timeout_ms, tag_key(settings, "user"))

@@ -24,7 +24,7 @@ Writes = dict[str, Value | None]
 SECRETS = "secrets"
 """The field that makes an entry a credential. Only a credential is removed when its table is deleted."""
 REQUIRED_RIGHTS = SECRETS, "roles", "scopes"
-RIGHTS = *REQUIRED_RIGHTS, "drop-copy-of"
+RIGHTS = *REQUIRED_RIGHTS, "drop-copy-of", "publish-topics", "reply-topics", "read-topics"
 """Lists from which an edit withdraws access by removing an item."""
 RESTRICTIONS = "disabled", "read-only", "listed-users-only"
 """Flags with which an edit withdraws access by setting them."""

@@ -2,6 +2,7 @@
 
 use journal::membership::Membership;
 use sequencer::sequencer::SequencerConfig;
+use sequencer::session::topic_grants::TopicGrant;
 use sequencer::session::users::{Assignment, ListedUsers};
 
 /// Id of a member, never 0.
@@ -57,6 +58,8 @@ pub struct EpochConfig {
     pub sequencer: SequencerConfig,
     /// Accounts and self-trade groups of users.
     pub assigned: Vec<Assignment>,
+    /// Their rights on topics.
+    pub granted: Vec<TopicGrant>,
     /// All users.
     pub users: ListedUsers,
     /// True if a gateway may log on only for the names in `users`.

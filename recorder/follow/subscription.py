@@ -242,8 +242,8 @@ def subscribe(
         events: Also receive every `SequencedEvent`, such as fills, in one order with the messages.
         journal: Read a node's journal on this host, in place of a recorder's stream.
         log: Read a recorder's event log on this host, in place of its stream or the journal.
-        config: The venue, and a user with the role `observe`; by default a node on this machine. Beside `journal` or
-            `log` it supplies the operator's key, and the node that defines "now".
+        config: The venue, and a user with the role `observe`, or with these `read-topics`; by default a node on this
+            machine. Beside `journal` or `log` it supplies the operator's key, and the node that defines "now".
     """
     require_real_time("use a blocking subscription", "use subscribe_async")
     return Subscription[Item](VenueBus(journal, log, config), topics, start=start, events=events)

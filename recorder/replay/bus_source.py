@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from seriatim._core.bus import Selection, excerpt, omit_messages
+from seriatim._core.bus import Selection, excerpt, omit_messages, private_excerpt
 from seriatim.engine import EVENT
 from seriatim.errors import FollowRefused
 from seriatim.recorder.event_log import NO_EVENTS, EventLog, Events
@@ -15,6 +15,7 @@ from seriatim.recorder.event_log.position import LogPosition
 from seriatim.recorder.follow.bus_request import BusRequest
 from seriatim.recorder.follow.sources import LogSource
 from seriatim.schemas import FollowEnd
+from seriatim.sequencer.replica import Replica, native_name
 
 
 class Subscriber(NamedTuple):
@@ -23,11 +24,14 @@ class Subscriber(NamedTuple):
     wanted: BusRequest
     may_log_on: Callable[[int], bool | None]
     """True if its user may log on to a session; None while the session is unknown."""
+    user: str
+    replica: Replica
 
     def selection(self) -> Selection | None:
         """None if it gets all events and all messages."""
         wanted = self.wanted
-        return wanted.selection() if wanted.is_selective or wanted.topics or wanted.recipient else None
+        selects = wanted.is_selective or wanted.is_private or wanted.topics or wanted.recipient
+        return wanted.selection() if selects else None
 
 
 class BusSource(LogSource):
@@ -44,16 +48,23 @@ class BusSource(LogSource):
 
     def messages(self, rows_max: int, last_index: int | None = None) -> list[bytes]:
         del last_index  # everything in the event log has been executed
-        wanted, may_log_on = self._subscriber
-        if (is_allowed := not wanted.is_for_replies or may_log_on(wanted.recipient)) is False:
+        wanted, may_log_on, user, replica = self._subscriber
+        needs_session = wanted.is_for_replies or (wanted.is_private and wanted.recipient)
+        if (is_allowed := not needs_session or may_log_on(wanted.recipient)) is False:
             raise FollowRefused("the session belongs to another user", FollowEnd.NOT_ALLOWED)
         self.unknown_session = 0 if is_allowed else wanted.recipient
         if not is_allowed or (found := self._next_record()) is None:
             return []
         record, events = found
-        if wanted.is_selective or self._selection is None:
-            rows, commands, senders = excerpt(self._selection, events.rows, events.commands, events.attribution)
-            if wanted.is_selective:
+        if wanted.is_selective or wanted.is_private or self._selection is None:
+            content = events.rows, events.commands, events.attribution
+            if wanted.is_private and self._selection is not None:
+                rows, commands, senders = private_excerpt(
+                    self._selection, native_name(user), replica.release(), *content
+                )
+            else:
+                rows, commands, senders = excerpt(self._selection, *content)
+            if self._selection is not None:
                 record = replace(record, state_hash=0)
                 events = Events(np.frombuffer(rows, EVENT), NO_EVENTS.listings, senders)
         else:

@@ -40,6 +40,7 @@ from seriatim.journal.storage.bounds import journal_end
 from seriatim.recorder.event_log.attribution import MARK
 from seriatim.recorder.event_log.uncommitted import LogWithUncommitted
 from seriatim.recorder.follow.bus_request import BusRequest
+from seriatim.recorder.replay.access import REQUESTER_ROLES, may_follow
 from seriatim.recorder.replay.bus_source import Subscriber
 from seriatim.recorder.replay.checkpoint_source import CheckpointSource
 from seriatim.recorder.replay.context import RecorderContext
@@ -107,8 +108,6 @@ Query = (
     | RepliesRequest
     | ServicesRequest
 )
-REQUESTER_ROLES = Roles.OBSERVE | Roles.PUBLISH | Roles.GATEWAY
-"""A user with one of these may read the replies to its sessions."""
 RESPONSES_MAX_S = 0.25
 """Maximum time per duty cycle for query responses. Up to this limit, their budget equals the time that the rest of the
 cycle took. With fixed time slices a busy recorder would starve the responses, and so delay logons.
@@ -175,18 +174,19 @@ class ReplayService(Closeable):
         return any(follower.has_unsent for follower in self._active.values())
 
     def set_users(self, config: RecorderConfig) -> None:
-        """Accept the keys in `config`, and end the sessions that have lost their key or the role `observe`."""
+        """Accept the keys in `config`, and end the sessions that have lost their key, a role or a topic."""
         self._config = config
         self._roles_by_key: dict[str, dict[bytes, Roles]] = {}
         self._roles: dict[str, Roles] = {}
+        self._read_topics = {user.name: user.read_topics for user in config.users}
         for name, key, roles in accepted_keys(config.users, config.key, config.retiring_key):
             self._roles_by_key.setdefault(name, {})[key] = self._roles[name] = roles
         for session_id, follower in self._followers.items():
             if follower.key is None or not follower.is_following or follower.is_ending:
                 continue  # each further request is authenticated
             roles = self._roles_by_key.get(follower.user, {}).get(follower.key)
-            if roles is None or not (follower.is_responding or _may_follow(follower, roles)):
-                log.warning("follower disconnected: its key or role was revoked", user=follower.user)
+            if roles is None or not (follower.is_responding or self._may_follow(follower, follower.user)):
+                log.warning("follower disconnected: its key, role or topic was revoked", user=follower.user)
                 follower.end(FollowEnd.DENIED if roles is None else FollowEnd.NOT_ALLOWED)
                 self._active[session_id] = follower
 
@@ -359,7 +359,7 @@ class ReplayService(Closeable):
             follower.end(FollowEnd.UNSUPPORTED_VERSION)
             return
         may_log_on = partial(self._replica.may_log_on, user, is_gateway=self._is_gateway(user))
-        follower.subscriber = None if wanted is None else Subscriber(wanted, may_log_on)
+        follower.subscriber = None if wanted is None else Subscriber(wanted, may_log_on, user, self._replica)
         if self._admit(follower, request):
             self._start_stream(follower, request, attributed=trailer == MARK)
 
@@ -475,7 +475,7 @@ class ReplayService(Closeable):
         elif self._replica.is_disabled(request.user or ""):
             self._throttled_log.warning("a follower was refused: its user is disabled", user=request.user)
             follower.end(FollowEnd.NOT_ALLOWED)
-        elif isinstance(request, FollowRequest) and not _may_follow(follower, roles_by_key[follower.key]):
+        elif isinstance(request, FollowRequest) and not self._may_follow(follower, request.user or ""):
             self._throttled_log.warning("a follower was refused: it lacks the role `observe`", user=request.user)
             follower.end(FollowEnd.NOT_ALLOWED)
         elif isinstance(request, RepliesRequest) and not roles_by_key[follower.key] & REQUESTER_ROLES:
@@ -486,6 +486,10 @@ class ReplayService(Closeable):
         else:
             return True
         return False
+
+    def _may_follow(self, follower: ReplaySession, user: str) -> bool:
+        wanted = None if follower.subscriber is None else follower.subscriber.wanted
+        return may_follow(wanted, self._roles[user], self._read_topics.get(user, ()))
 
     def _start_stream(self, follower: ReplaySession, request: FollowRequest, *, attributed: bool) -> None:
         if (request.cluster or NO_CLUSTER) not in (NO_CLUSTER, self._cluster_id):
@@ -518,12 +522,6 @@ class ReplayService(Closeable):
         self._followers.clear()
         self._active.clear()
         self._event_log.close()
-
-
-def _may_follow(follower: ReplaySession, roles: Roles) -> bool:
-    """A user who can send requests may follow the replies. `BusSource` checks whose session they are for."""
-    is_requester = follower.subscriber is not None and follower.subscriber.wanted.is_for_replies
-    return bool(roles & (REQUESTER_ROLES if is_requester else Roles.OBSERVE))
 
 
 def _end_if_disabled(follower: ReplaySession, is_disabled: Callable[[str], bool]) -> None:

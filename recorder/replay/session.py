@@ -65,6 +65,8 @@ class Subscription(NamedTuple):
     schema_version: int = SCHEMA.version
     is_selective: bool = False
     """True for only the selected messages; False for the events too."""
+    is_private: bool = False
+    """See `BusRequest`."""
 
 
 class ReplaySession:
@@ -247,8 +249,8 @@ class ReplaySession:
         if self.subscriber is None:
             wanted = Subscription(user, has_key, self._wants_events, self._is_attributed, False, None, version)
         else:
-            selection, is_selective = self.subscriber.selection(), self.subscriber.wanted.is_selective
-            wanted = Subscription(user, has_key, True, True, True, selection, version, is_selective)
+            selection, bus = self.subscriber.selection(), self.subscriber.wanted
+            wanted = Subscription(user, has_key, True, True, True, selection, version, bus.is_selective, bus.is_private)
         with context.follower.paused():
             state, deadline = context.replica.release().state(), time.monotonic() + TIME_SLICE_S
             context.committer.collect()

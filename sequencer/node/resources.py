@@ -28,7 +28,7 @@ from seriatim.auth._holders import Holders, Secret
 from seriatim.auth.users import accepted_keys
 from seriatim.config import DURABILITIES, NodeConfig
 from seriatim.metrics.counters import NODE, NODE_PARTS
-from seriatim.schemas import AssignedKind
+from seriatim.schemas import AssignedKind, TopicRight
 from seriatim.sequencer.node.ingress import open_ingress
 from seriatim.sequencer.node.retention import Retention
 from seriatim.sequencer.node.watchdog import Watchdog, WatchedJournal
@@ -146,6 +146,12 @@ def native_users(config: NodeConfig, holders: Holders | None = None, salt: str =
             for user in config.users
             for kind in AssignedKind
             for first, last in user.owned(kind)
+        ],
+        "granted": [
+            (native_name(user.name), right, topic)
+            for user in config.users
+            for right, topics in ((TopicRight.PUBLISH, user.publish_topics), (TopicRight.REPLY, user.reply_topics))
+            for topic in topics
         ],
         "listed_users_only": config.listed_users_only,
         "session_expiry_ns": config.session_expiry_ns,

@@ -32,6 +32,7 @@ use crate::session::outcome::Outcome;
 use crate::session::position_digest;
 use crate::session::table::{Session, Sessions};
 use crate::session::tenants::{ClientTag, Tenant};
+use crate::session::topic_grants::{TopicGrant, TopicRights};
 use crate::session::users::{self, User};
 use engine::Engine;
 use engine::event::Event;
@@ -139,6 +140,7 @@ pub struct Replica {
     services: Services,
     /// See [`Replica::services_seq`]. Not replicated.
     services_seq: u64,
+    topic_rights: TopicRights,
     /// 0 until the first restore.
     generation: u32,
     /// The generation that the next epoch is to open. Not replicated.
@@ -509,6 +511,10 @@ impl Replica {
                 let is_assigned = self.engine.assign(fields.kind(), fields.first(), fields.last(), fields.user());
                 if is_assigned { Ok(Applied::Nothing) } else { Err(BlockError::Frame) }
             }
+            (messages::grant_topic_codec::SBE_TEMPLATE_ID, _) if self.logic_version >= engine::logic::SERVICES => {
+                self.topic_rights.apply(&TopicGrant::read(body).ok_or(BlockError::Frame)?);
+                Ok(Applied::Nothing)
+            }
             (grant_sessions_codec::SBE_TEMPLATE_ID, 4..) if self.logic_version >= QUOTAS => {
                 let fields = grant_sessions_codec::GrantSessionsDecoder::default().wrap(buffer, offset, 0, 0);
                 if self.epoch_settings.grant_sessions(fields.end()) {
@@ -552,6 +558,7 @@ impl Replica {
         }
         self.open_generation_on_epoch_jump(frame.epoch)?;
         self.settings.incomplete.clear();
+        self.topic_rights = TopicRights::default();
         let keeps_logons = self.keeps_logons(frame.epoch, fields.durability());
         self.epoch_settings = EpochSettings {
             durability: fields.durability(),

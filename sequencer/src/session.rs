@@ -9,4 +9,5 @@ pub mod outcome;
 pub mod position_digest;
 pub mod table;
 pub mod tenants;
+pub mod topic_grants;
 pub mod users;

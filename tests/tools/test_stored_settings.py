@@ -51,6 +51,15 @@ def test_a_start_takes_back_what_a_command_has_granted_and_returns_nothing():
     assert (ann.roles, list(ann.accounts), bot["hash"], bot["user"]) == (Roles.TRADE, [1], hash_of("new"), "bob")
 
 
+def test_a_start_has_the_topics_of_the_file_but_none_that_a_command_has_withdrawn():
+    Path("venue.toml").write_text(
+        FILE.replace('["trade"]', '["topics"], read-topics = ["a", "b"], reply-topics = ["c*"]')
+    )
+    start(Change("change", "users", "ann", table={"read-topics": ["a"], "publish-topics": ["d"]}))
+    (ann,) = read_users(start().files.paths["users"])
+    assert (ann.read_topics, ann.reply_topics, ann.publish_topics) == (("a",), ("c*",), ())
+
+
 @pytest.mark.parametrize("name", ["current.json", "venue-access.json", "*.key"])
 def test_a_damaged_file_is_named_or_repaired_and_locks_nobody_out(name: str):
     (file,) = start().sync.store.folder.glob(name)

@@ -7,6 +7,7 @@ from typing import Any
 import click
 
 from seriatim._reload.change import Change
+from seriatim.auth._topics import TOPIC_LISTS
 from seriatim.auth.keys import read_key, write_key
 from seriatim.auth.users import ROLES
 from seriatim.errors import ConfigError
@@ -63,6 +64,18 @@ def _numbers(texts: tuple[str, ...]) -> list[int | str]:
     return [int(text) if text.isdecimal() else text for text in texts]
 
 
+def _topic_options(metavar: str, help_text: str) -> list[Any]:
+    """An option for each list of topics. `help_text` has a placeholder for what the list allows."""
+    return [
+        option(f"--{right}-topic", f"{right}_topics", multiple=True, metavar=metavar, help=help_text.format(use))
+        for right, use in (("publish", "publish on"), ("reply", "reply on"), ("read", "subscribe to"))
+    ]
+
+
+def _take_topics(options: dict[str, Any]) -> dict[str, list[str]]:
+    return {name: list(options.pop(name)) for name in TOPIC_LISTS.values()}
+
+
 @_subcommand(
     user,
     "add desk desk.key --role trade --account 100-199",
@@ -71,12 +84,14 @@ def _numbers(texts: tuple[str, ...]) -> list[int | str]:
     option("--role", type=click.Choice(list(ROLES)), multiple=True, default=["trade"], help="Its role. Repeatable."),
     option("--account", multiple=True, metavar="N[-M]", help="Accounts to reserve for it. Repeatable."),
     option("--self-trade-group", "group", multiple=True, metavar="N[-M]", help="Groups to reserve for it. Repeatable."),
+    *_topic_options("TOPIC[*]", "Topic that the role `topics` may {}. Repeatable."),
 )
 def add_user(
     *, name: str, file: Path, role: tuple[str, ...], account: tuple[str, ...], group: tuple[str, ...], **options: Any
 ) -> None:
     """Add a user."""
-    table = _table(roles=list(role), accounts=_numbers(account), self_trade_groups=_numbers(group))
+    topics = _take_topics(options)
+    table = _table(roles=list(role), accounts=_numbers(account), self_trade_groups=_numbers(group), **topics)
     deliver(Change("add", "users", name, secret_in(file), table), **options)
     check_not_locked(name, **options)
 
@@ -88,13 +103,15 @@ def add_user(
     option("--role", type=click.Choice(list(ROLES)), multiple=True, help="Replace its roles. Repeatable."),
     option("--account", multiple=True, metavar="N[-M]|none", help="Replace its accounts. Repeatable."),
     option("--self-trade-group", "group", multiple=True, metavar="N[-M]|none", help="Replace its groups. Repeatable."),
+    *_topic_options("TOPIC[*]|none", "Replace the topics that it may {}. Repeatable."),
 )
 def change_user(
     *, name: str, role: tuple[str, ...], account: tuple[str, ...], group: tuple[str, ...], **options: Any
 ) -> None:
-    """Change the roles, accounts or groups of a user."""
-    if not (given := _table(roles=list(role), accounts=_numbers(account), self_trade_groups=_numbers(group))):
-        raise click.UsageError("Give --role, --account or --self-trade-group.")
+    """Change the roles, accounts, groups or topics of a user."""
+    topics = _take_topics(options)
+    if not (given := _table(roles=list(role), accounts=_numbers(account), self_trade_groups=_numbers(group), **topics)):
+        raise click.UsageError("Give --role, --account, --self-trade-group, or a topic to publish, reply or read.")
     table: dict[str, Any] = {setting: [] if values == ["none"] else values for setting, values in given.items()}
     deliver(Change("change", "users", name, table=table), **options)
 

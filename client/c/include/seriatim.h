@@ -1209,8 +1209,8 @@ SeriatimStatus seriatim_receiver_state(const struct SeriatimReceiver *receiver, 
 // parent's streams stay open.
 SeriatimStatus seriatim_receiver_free(struct SeriatimReceiver *receiver);
 
-// Connects to a recorder, which needs the role `observe`. `*subscription` becomes the subscription, which
-// `seriatim_unsubscribe` frees, or NULL on failure.
+// Connects to a recorder, which needs the role `observe`, or these topics among the user's `read-topics`.
+// `*subscription` becomes the subscription, which `seriatim_unsubscribe` frees, or NULL on failure.
 //
 // `topics` is a list that ends with NULL, or is NULL for all messages and replies. `start` may be NULL for the
 // beginning. The settings of a session in `config` do not apply.

@@ -41,7 +41,7 @@ pub enum Start {
 }
 
 /// Receives each message of some topics once, in log order, also through failovers. It reads from a recorder, and needs
-/// the role `observe`. Dropping it disconnects.
+/// the role `observe`, or these topics among the user's `read-topics`. Dropping it disconnects.
 pub struct Subscription {
     read: RunningRead,
     selection: Selection,

@@ -63,7 +63,8 @@ impl ReadError {
                  without a key refuses all followers if the venue has users"
             }
             FollowEnd::NotAllowed => {
-                "this user is disabled, or lacks the role `observe` in the recorder's list of users"
+                "this user is disabled, or lacks the role `observe` in the recorder's list of users. With the role \
+                 `topics` it gets no events, and only topics that it names, from its `read-topics` and within 896 bytes"
             }
             FollowEnd::TooMany => {
                 "the recorder has reached its limit of followers, or this user has reached their quota"

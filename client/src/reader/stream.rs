@@ -24,7 +24,7 @@ const SUBSCRIBER_SCHEMA_VERSION: u16 = 7;
 /// Recorders of earlier schema versions would take a private request for a selective one.
 const PRIVATE_SCHEMA_VERSION: u16 = 8;
 /// A request must fit one datagram. With longer topics the recorder sends all messages, and the subscriber selects.
-pub(super) const TOPICS_BYTES_MAX: usize = 896;
+const TOPICS_BYTES_MAX: usize = 896;
 /// The silence after which a follower and a subscriber change to another recorder. They get a heartbeat every second
 /// and every 150 ms. Silence is the only sign of a failed member, because its recorder sends through its media driver.
 const FOLLOWER_SILENCE_NS: i64 = 2 * SECOND_NS;

@@ -280,6 +280,7 @@ impl Agent {
             }
             if let Some(revoked) = self.member.connections().map(|connections| connections.replace_users(list.users)) {
                 self.member.replace_users(list.listed, list.assigned, revoked.predicate());
+                self.member.grant_topics(list.granted);
                 self.member.set_session_options(list.listed_users_only, session_expiry_ns, key_limits);
                 self.member.consensus.set_settings_digest(digest);
                 self.member.set_enforced_revision(revision);

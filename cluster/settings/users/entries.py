@@ -1,6 +1,7 @@
 """The entries for users.
 
-user/NAME             its `keys` (the current one, and a retiring one), `roles`, `accounts` and `groups`
+user/NAME             its `keys` (the current one, and a retiring one), `roles`, `accounts` and `groups`; and those
+                      of `publish-topics`, `reply-topics` and `read-topics` that are not empty
 user/                 the operator's `keys`
 removed/NAME          true for a name that was listed once, or KEYS_UNKNOWN
 revoked/FINGERPRINT   what has revoked a credential: a "file" or a "command"
@@ -12,8 +13,9 @@ from typing import Any, TypeVar
 
 from seriatim._reload.change import Change, UnknownName
 from seriatim.auth._assignments import read_numbers, spans
+from seriatim.auth._topics import TOPIC_LISTS, TOPICS_LOGIC_VERSION, topic_lists
 from seriatim.auth.users import ROLES, User, _user_from_table
-from seriatim.cluster.settings.planner import SECRETS, Value, Version, without_defaults
+from seriatim.cluster.settings.planner import SECRETS, Value, Version, grants, without_defaults
 from seriatim.cluster.settings.table import Changes, Settings
 from seriatim.config import NodeConfig, RecorderConfig
 from seriatim.errors import ConfigError
@@ -53,7 +55,7 @@ def value_of(entry: Entry) -> Value:
         for setting, field in OWNED.items()
     }
     roles = [name for role, name in ROLE_NAMES.items() if entry.get("roles", 0) & role]
-    return without_defaults({SECRETS: entry["keys"], "roles": roles, **owned})
+    return without_defaults({SECRETS: entry["keys"], "roles": roles, **owned, **_topics(entry)})
 
 
 def user_value(user: User) -> Value:
@@ -68,7 +70,24 @@ def set_user(name: str, value: Value | None) -> Changes:
         entry["roles"] = sum(role for role, role_name in ROLE_NAMES.items() if role_name in value["roles"])
         for setting, field in OWNED.items():
             entry[field] = list(map(list, spans(read_numbers(value.get(setting, []), setting), setting)))
+        if "topics" in value["roles"]:  # the withdrawal of the role takes the lists with it, whoever has set them
+            entry |= _topics(value)
     return {f"user/{name}": entry, f"removed/{name}": None if entry else True}
+
+
+def check_topics_held(before: Settings, changes: Changes, logic_version: int) -> None:
+    """Raise ConfigError if the changes grant a topic while a member may run a release that would drop it."""
+    for name, entry in Settings(0, changes).section("user").items() if logic_version < TOPICS_LOGIC_VERSION else ():
+        if any(grants(setting, entry or {}, before.entries.get(f"user/{name}", {})) for setting in TOPIC_LISTS):
+            raise topics_not_held(name)
+
+
+def topics_not_held(name: str) -> ConfigError:
+    """The error for a user with topics, in a cluster whose logic version predates them."""
+    return ConfigError(
+        f"user {name!r} has topics of its own, which need logic version {TOPICS_LOGIC_VERSION}; upgrade every member, "
+        "and run `seriatim cluster upgrade`"
+    )
 
 
 def commanded(change: Change, held: Version | None) -> Value | None:
@@ -85,8 +104,10 @@ def commanded(change: Change, held: Version | None) -> Value | None:
     if old is None:
         raise UnknownName(f"the venue has no user {name!r}; check the name")
     if change.action == "change":
-        given = user_value(_user_from_table(name, {"roles": ["trade"]} | change.table, b"unused"))
-        return without_defaults(old | {it: given.get(it) for it in ("roles", *OWNED) if it in change.table})
+        roles = [role for role in old["roles"] if role in ROLES] or ["trade"]
+        given = user_value(_user_from_table(name, {"roles": roles} | change.table, b"unused"))
+        replaced = {*change.table, *(() if "topics" in given["roles"] else TOPIC_LISTS)}
+        return without_defaults(old | {it: given.get(it) for it in ("roles", *OWNED, *TOPIC_LISTS) if it in replaced})
     return old | {SECRETS: _rotated(old[SECRETS], key.hex(), change)}
 
 
@@ -127,9 +148,14 @@ def _key_fields(entry: Entry) -> dict[str, bytes]:
 def _entry(user: User) -> Entry:
     kinds = {"accounts": AssignedKind.ACCOUNT, "groups": AssignedKind.SELF_TRADE_GROUP}
     owned = {field: list(map(list, user.owned(kind))) for field, kind in kinds.items()}
-    return {"keys": _keys(user), "roles": int(user.roles), **owned}
+    return {"keys": _keys(user), "roles": int(user.roles), **owned, **topic_lists(user)}
+
+
+def _topics(fields: Entry | Value) -> dict[str, list[str]]:
+    return {setting: fields[setting] for setting in TOPIC_LISTS if fields.get(setting)}
 
 
 def _user(name: str, entry: Entry) -> User:
     accounts, groups = ([range(first, last + 1) for first, last in entry[field]] for field in ("accounts", "groups"))
-    return User(name, roles=Roles(entry["roles"]), accounts=accounts, self_trade_groups=groups, **_key_fields(entry))
+    fields: Entry = _key_fields(entry) | {field: entry.get(setting, ()) for setting, field in TOPIC_LISTS.items()}
+    return User(name, roles=Roles(entry["roles"]), accounts=accounts, self_trade_groups=groups, **fields)

@@ -18,6 +18,7 @@ use sequencer::node::responses::ResponseStreams;
 use sequencer::node::{Journal, Node, NodeObserver};
 use sequencer::replica::{Applied, LogPosition, Replica};
 use sequencer::sequencer::{CheckedCommand, KeyLimits, Sequencer, SequencerConfig};
+use sequencer::session::topic_grants::TopicGrant;
 use sequencer::session::users::{Assignment, ListedUsers, UserName};
 
 /// Election timeouts between two transfers. No block is accepted during a transfer, so without this pause repeated
@@ -50,6 +51,7 @@ impl<A: ResponseStreams> Member<A> {
         let mut sequencer = Sequencer::in_term(config, replica, self.consensus.clock.at(now.steady_ns), term);
         epoch.assigned.iter().for_each(|assigned| sequencer.assign(assigned));
         sequencer.list_users(&epoch.users, epoch.listed_users_only);
+        sequencer.grant_topics(&epoch.granted);
         let node = redirector.promote(sequencer);
         self.role = Role::Leader(Box::new(Leader { node, term, released, config, pending_action: None }));
     }
@@ -66,6 +68,14 @@ impl<A: ResponseStreams> Member<A> {
             node.sequencer.replace_users(&users, &assigned, is_revoked);
         }
         (self.epoch_config.users, self.epoch_config.assigned) = (users, assigned);
+    }
+
+    /// Like [`Member::replace_users`], for the rights on topics.
+    pub fn grant_topics(&mut self, granted: Vec<TopicGrant>) {
+        if let Some(node) = self.node_mut() {
+            node.sequencer.grant_topics(&granted);
+        }
+        self.epoch_config.granted = granted;
     }
 
     /// Replaces options of this member's later epochs. A leader applies `listed_users_only` at once, and opens a new

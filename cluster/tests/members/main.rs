@@ -110,7 +110,13 @@ fn new_member(id: MemberId) -> Member<NoClients> {
         key_limits: KeyLimits::DEFAULT,
         logic_version,
     };
-    let epoch = EpochConfig { sequencer, assigned: Vec::new(), users: Default::default(), listed_users_only: false };
+    let epoch = EpochConfig {
+        sequencer,
+        assigned: Vec::new(),
+        granted: Vec::new(),
+        users: Default::default(),
+        listed_users_only: false,
+    };
     let (_, mut file) = Ring::create(WAL_BYTES, 7, HardState::default(), 0);
     file.resize(WAL_BYTES, 0);
     let stored = StoredLog {

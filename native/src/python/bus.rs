@@ -2,6 +2,8 @@
 
 use super::buffer::{Buffer, slice_bytes};
 use super::error::exception;
+use super::replica::ReplicaHandle;
+use engine::UserName;
 use engine::logic::LOGIC_VERSION;
 use engine::rows::EventRow;
 use messages::origin_codec;
@@ -9,7 +11,7 @@ use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyList, PyString, PyTuple, PyType};
 use recorder::attribution::{session_owners, user_of_label};
-use recorder::excerpt::Excerpt;
+use recorder::excerpt::{Excerpt, is_service_of};
 use sequencer::client::reply::Reply;
 use sequencer::event_log::selection::Selection;
 use sequencer::event_log::session_commands::{BusCommand, bus_commands};
@@ -161,6 +163,26 @@ pub mod bus {
         let mut excerpt = Excerpt::default();
         excerpt.fill(selection.map(|handle| &handle.0), &rows, commands, attribution);
         [slice_bytes(&excerpt.rows), &excerpt.commands, &excerpt.attribution].map(|part| PyBytes::new(py, part))
+    }
+
+    #[pyfunction]
+    fn private_excerpt<'py>(
+        py: Python<'py>,
+        selection: &SelectionHandle,
+        user: UserName,
+        replica: &ReplicaHandle,
+        rows: Buffer<'_, EventRow>,
+        commands: &[u8],
+        attribution: &[u8],
+    ) -> PyResult<[Bound<'py, PyBytes>; 3]> {
+        let replies = bus_commands(commands, &rows).filter_map(|command| command.acknowledged_message());
+        let mut own = BTreeSet::from_iter(replies.map(|it| it.recipient).filter(|session| *session != 0));
+        if selection.0.recipient == 0 && !own.is_empty() {
+            replica.read(py, |replica| own.retain(|session| is_service_of(replica, &user, *session)))?;
+        }
+        let mut excerpt = Excerpt::default();
+        excerpt.fill_private(&selection.0, &user, (&rows, commands, attribution), |session| own.contains(&session));
+        Ok([slice_bytes(&excerpt.rows), &excerpt.commands, &excerpt.attribution].map(|part| PyBytes::new(py, part)))
     }
 
     #[pyfunction]

@@ -377,7 +377,7 @@ fn build(
     // SAFETY: Python keeps the Aeron client open until the member is closed.
     let peers = unsafe { AeronPeers::new(node_config.client as _, peers_config)? };
 
-    let NodeParts { sequencer, assigned, users, connections, ingress, counters, readers, mut idle, unparker } =
+    let NodeParts { sequencer, assigned, granted, users, connections, ingress, counters, readers, mut idle, unparker } =
         node_config.parts(&mut replica)?;
     let cluster_config = ClusterConfig {
         cluster,
@@ -390,7 +390,8 @@ fn build(
         retained_bytes,
         settings_digest,
     };
-    let epoch_config = EpochConfig { sequencer, assigned, users, listed_users_only: node_config.listed_users_only };
+    let epoch_config =
+        EpochConfig { sequencer, assigned, granted, users, listed_users_only: node_config.listed_users_only };
     let sender = connections.sender.clone();
     let member = cluster_io::Member::new(cluster_config, epoch_config, stored, replica, connections, now());
     idle.strategy.park_at_once();

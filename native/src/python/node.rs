@@ -131,6 +131,7 @@ fn build(config: &NodeConfig, term: u64, mut replica: Replica) -> Result<Node, E
     let NodeParts {
         sequencer: sequencer_config,
         assigned,
+        granted,
         users,
         connections,
         ingress,
@@ -147,6 +148,7 @@ fn build(config: &NodeConfig, term: u64, mut replica: Replica) -> Result<Node, E
     let mut sequencer = Sequencer::in_term(sequencer_config, replica, clock.now_ns(), term);
     assigned.iter().for_each(|assigned| sequencer.assign(assigned));
     sequencer.list_users(&users, config.listed_users_only);
+    sequencer.grant_topics(&granted);
     let node = sequencer::node::Node::new(sequencer, Egress::new(connections, durability));
     let agent = Agent::new(node, ingress, counters, readers, idle, clock);
     Ok(Node { handoff, agent: Mutex::new(agent) })

@@ -14,9 +14,10 @@ use messages::assigned_kind::AssignedKind;
 use messages::durability::Durability;
 use messages::roles::Roles;
 use pyo3::prelude::*;
-use sequencer::limits::ASSIGNED_RANGES_MAX;
+use sequencer::limits::{ASSIGNED_RANGES_MAX, TOPIC_GRANTS_MAX};
 use sequencer::replica::Replica;
 use sequencer::sequencer::{KeyLimits, SequencerConfig};
+use sequencer::session::topic_grants::TopicGrant;
 use sequencer::session::users::{self, Assignment, UserName};
 use sequencer_io::error::{Code, Error};
 use sequencer_io::node::connections::Connections;
@@ -49,6 +50,8 @@ pub struct NodeConfig {
     /// Name, key and roles of each user that may log on. The operator's name is empty.
     users: Vec<(UserName, Vec<u8>, u8)>,
     assigned: Vec<AssignedRange>,
+    /// User, `TopicRight`, and topic or prefix.
+    granted: Vec<(UserName, u8, String)>,
     /// The secret random seed of logon challenges.
     nonce_seed: [u8; 32],
     tick_interval_ns: i64,
@@ -88,6 +91,7 @@ type AssignedRange = (UserName, u8, u32, u32);
 pub struct NodeParts {
     pub sequencer: SequencerConfig,
     pub assigned: Vec<Assignment>,
+    pub granted: Vec<TopicGrant>,
     pub users: users::ListedUsers,
     pub connections: Connections,
     pub ingress: Ingress,
@@ -117,6 +121,7 @@ impl NodeConfig {
         Ok(NodeParts {
             sequencer: SequencerConfig { durability, tick_interval_ns, session_expiry_ns, key_limits, logic_version },
             assigned,
+            granted: self.grants()?,
             users: self.listed.clone(),
             connections: Connections::new(
                 self.client as _,
@@ -155,8 +160,16 @@ impl NodeConfig {
             users: self.known_users(),
             listed: self.listed.clone(),
             assigned,
+            granted: self.grants()?,
             listed_users_only: self.listed_users_only,
         })
+    }
+
+    /// Converts the rights on topics for the log. Fails if a replica would reject them.
+    fn grants(&self) -> Result<Vec<TopicGrant>, Error> {
+        let grants = self.granted.iter().map(|(user, right, topic)| TopicGrant::new(*user, (*right).into(), topic));
+        let grants = grants.collect::<Option<Vec<_>>>().filter(|grants| grants.len() <= TOPIC_GRANTS_MAX);
+        grants.ok_or_else(|| Error::new(Code::InvalidArgument, "the rights on topics cannot be recorded in the log"))
     }
 
     fn known_users(&self) -> Users {

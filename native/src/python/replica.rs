@@ -121,7 +121,7 @@ impl ReplicaHandle {
         detached(py, || lock(replica).take().ok_or_else(closed))
     }
 
-    fn read<T: Send>(&self, py: Python<'_>, read: impl FnOnce(&Replica) -> T + Send) -> PyResult<T> {
+    pub fn read<T: Send>(&self, py: Python<'_>, read: impl FnOnce(&Replica) -> T + Send) -> PyResult<T> {
         self.call(py, |replica| Ok(read(replica)))
     }
 

@@ -18,6 +18,9 @@ const _: () = assert!((origin_codec::SBE_TEMPLATE_ID as u8).is_ascii_control());
 pub const LIMIT_REASONS: [RejectReason; 4] =
     [RejectReason::RateExceeded, RejectReason::Killed, RejectReason::UserDisabled, RejectReason::CustomerFrozen];
 
+/// The reasons for which a message lacks a right. From logic version 9 it leaves its key free too.
+pub const RIGHT_REASONS: [RejectReason; 2] = [RejectReason::NotAllowed, RejectReason::TopicReserved];
+
 /// The reasons for which a service sends a message again. It does not under a kill switch: the orders that would wait
 /// behind the message must be rejected, and not go live on the release.
 pub const RESEND_REASONS: [RejectReason; 3] =

@@ -129,6 +129,13 @@ impl<'a> ServiceRecord<'a> {
         }
     }
 
+    /// Returns true if a probe's payload is a request about a service of this user.
+    #[inline]
+    pub fn manages(payload: &[u8], user: &UserName) -> bool {
+        MessageHeader::read(payload).is_some_and(|header| header.template == manage_service_codec::SBE_TEMPLATE_ID)
+            && matches!(ServiceRecord::read(payload), Some(ServiceRecord::Manage(request)) if request.user == *user)
+    }
+
     /// Returns true if a probe's payload is a part of a snapshot.
     #[inline]
     pub fn is_state(payload: &[u8]) -> bool {

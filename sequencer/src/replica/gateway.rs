@@ -3,7 +3,7 @@
 use crate::log::block::BlockError;
 use crate::log::frame::{CommandFrame, SequencedFrame};
 use crate::log::origin::{IdempotencyKey, Origin};
-use crate::log::publish::{LIMIT_REASONS, Publish, RESEND_REASONS};
+use crate::log::publish::{LIMIT_REASONS, Publish, RESEND_REASONS, RIGHT_REASONS};
 use crate::replica::services::Service;
 use crate::replica::{Applied, Replica, publish};
 use crate::session::idempotency::KeyedOutcome;
@@ -11,7 +11,7 @@ use crate::session::names::is_service;
 use crate::session::outcome::Outcome;
 use crate::session::users;
 use engine::event::{Administered, Event, RejectReason, Rejected};
-use engine::logic::{GATEWAYS, MESSAGE_LIMITS};
+use engine::logic::{GATEWAYS, MESSAGE_LIMITS, SERVICES};
 use engine::{Rejection, hash};
 use messages::{logoff_codec, set_numbers_codec};
 
@@ -88,7 +88,8 @@ impl Replica {
             return self.reject(frame, RejectReason::TooManyKeys);
         }
         let applied = self.apply_command(frame, skipped)?;
-        if !publish::is_rejected(&self.events, &LIMIT_REASONS) {
+        let lacks_right = self.logic_version >= SERVICES && publish::is_rejected(&self.events, &RIGHT_REASONS);
+        if !lacks_right && !publish::is_rejected(&self.events, &LIMIT_REASONS) {
             let ends_ns = now_ns.saturating_add(idempotency_key.life_ns.unwrap_or(self.keys.limits().default_life_ns));
             let outcome = Outcome::of(frame.seq, now_ns, crc, &self.events);
             self.keys.insert(key, KeyedOutcome { holder, ends_ns, outcome });

@@ -14,6 +14,7 @@ use crate::session::outcome::Outcome;
 use crate::session::position_digest::PositionDigest;
 use crate::session::table::{Session, Sessions};
 use crate::session::tenants::Tenant;
+use crate::session::topic_grants::TopicRights;
 use engine::Engine;
 use engine::logic::{COMPACT_KEYS, EVENT_NUMBERS, GATEWAYS, GENERATIONS, OWNERSHIP, RELEASED_SESSIONS, TENANTS};
 use engine::snapshot::{Reader, Sections, SnapshotError, Writer, format_version};
@@ -35,6 +36,7 @@ const KEYS: [u8; 4] = *b"KEYS";
 const KEY_PAGES: [u8; 4] = *b"KEYP";
 const SETTINGS: [u8; 4] = *b"SETT";
 const SERVICES: [u8; 4] = *b"SERV";
+const TOPICS: [u8; 4] = *b"TOPC";
 const ENGINE: [u8; 4] = *b"ENGN";
 const LEDGER: [u8; 4] = *b"LEDG";
 
@@ -94,6 +96,9 @@ impl Replica {
         if !self.services.is_empty() {
             writer.section(SERVICES, |out| self.services.save(out));
         }
+        if !self.topic_rights.is_empty() {
+            writer.section(TOPICS, |out| self.topic_rights.save(out));
+        }
         writer.section(ENGINE, |out| out.bytes(engine));
         if let Some(ledger) = ledger.filter(|_| self.logic_version >= GENERATIONS) {
             writer.section(LEDGER, |out| out.bytes(ledger));
@@ -137,6 +142,9 @@ impl Replica {
         }
         if replica.logic_version >= engine::logic::SERVICES && sections.is_next(SERVICES) {
             replica.services = sections.read(SERVICES, Services::load)?;
+        }
+        if replica.logic_version >= engine::logic::SERVICES && sections.is_next(TOPICS) {
+            replica.topic_rights = sections.read(TOPICS, TopicRights::load)?;
         }
         replica.engine = sections.read(ENGINE, |reader| {
             let first = reader.offset();

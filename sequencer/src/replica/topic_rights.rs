@@ -1,19 +1,22 @@
-//! Who may send messages and replies on a topic.
+//! Who may send messages and replies on a topic: the role `publish` on any, and the role `topics` on those that the
+//! current epoch has granted to the session's user.
 
 use crate::replica::Replica;
 use crate::session::table::Session;
+use engine::logic::SERVICES;
 use messages::topic_right::TopicRight;
 
 impl Replica {
     /// Returns true if a session may send probes, and so run a service.
     #[inline]
     pub(super) fn may_probe(&self, session: &Session) -> bool {
-        session.roles.get_publish()
+        session.roles.get_publish() || session.roles.get_topics() && self.logic_version >= SERVICES
     }
 
     /// Returns true if a session has a right on a topic.
     #[inline]
-    pub(super) fn has_topic_right(&self, session: &Session, _right: TopicRight, _topic: &str) -> bool {
+    pub(super) fn has_topic_right(&self, session: &Session, right: TopicRight, topic: &str) -> bool {
         session.roles.get_publish()
+            || session.roles.get_topics() && self.topic_rights.allows(session.owner, right, topic)
     }
 }

@@ -6,9 +6,10 @@ use crate::ingress::intake::{Claim, ConnectionId};
 use crate::limits::SETTING_PARTS_PER_CYCLE;
 use crate::replica::settings::{SettingChanges, SettingPart};
 use crate::sequencer::node_commands::{self, NODE_COMMAND_BYTES_MAX};
+use crate::session::topic_grants::TopicGrant;
 use crate::session::users::{Assignment, ListedUsers, OPERATOR, UserName};
 use engine::command::SecretDigest;
-use engine::logic::{CUSTOMERS, REASSIGNMENT, SETTINGS, USER_STATUS};
+use engine::logic::{CUSTOMERS, REASSIGNMENT, SERVICES, SETTINGS, USER_STATUS};
 use engine::{CustomerStatus, Engine};
 use messages::assigned_kind::AssignedKind;
 use messages::refusal_reason::RefusalReason;
@@ -23,6 +24,7 @@ const CLEAR_ASSIGNMENTS: Assignment =
 enum Change {
     List { user: UserName, secret: Option<SecretDigest> },
     Assign(Assignment),
+    Grant(TopicGrant),
     Close { session: u32, epoch: u32 },
     Setting(SettingPart),
 }
@@ -33,6 +35,7 @@ pub(super) struct Access {
     listed: ListedUsers,
     listed_only: bool,
     assigned: Vec<Assignment>,
+    granted: Vec<TopicGrant>,
     /// Changes that wait for capacity. They are stamped before the ingress is read, so no command comes between them.
     pending: VecDeque<Change>,
     /// The engine's status revision at which no disabled user was logged on.
@@ -111,6 +114,17 @@ impl Sequencer {
         self.stamp_access_changes();
     }
 
+    /// Replaces the epoch's rights on topics; it opens with none. Before logic version [`SERVICES`] nobody has any.
+    pub fn grant_topics(&mut self, granted: &[TopicGrant]) {
+        let access = &mut self.access;
+        if self.config.logic_version >= SERVICES && access.granted != granted {
+            let withdrawal = (!access.granted.is_empty()).then_some(TopicGrant::WITHDRAW_ALL);
+            access.pending.extend(withdrawal.iter().chain(granted).copied().map(Change::Grant));
+            access.granted = granted.to_vec();
+            self.stamp_access_changes();
+        }
+    }
+
     /// Replaces `listed_only` of [`Sequencer::list_users`], and ends the logons that it would refuse. Call it after
     /// [`Sequencer::replace_users`], so that a newly listed user stays logged on.
     pub fn set_listed_users_only(&mut self, listed_only: bool) {
@@ -176,6 +190,7 @@ impl Sequencer {
                 self.stamp_node_command(|body| node_commands::list_user(&user, secret, body));
             }
             Some(Change::Assign(range)) => self.stamp_node_command(|body| node_commands::assign_to_user(&range, body)),
+            Some(Change::Grant(grant)) => self.stamp_node_command(|body| grant.write(body)),
             Some(Change::Close { session, epoch }) => self.stamp_close(session, epoch, SessionEnd::UserDisabled),
             Some(Change::Setting(part)) => self.stamp_node_command(|body| part.write(body)),
             None => {}

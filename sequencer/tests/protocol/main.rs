@@ -40,4 +40,5 @@ mod snapshots;
 mod steady_time;
 mod tenants;
 mod timed_work;
+mod topic_rights;
 mod users;

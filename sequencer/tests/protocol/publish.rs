@@ -39,14 +39,14 @@ pub fn keyed(body: &[u8]) -> Vec<u8> {
     [&body[..ROOT_BYTES], &origin(None, [1; 16], 10 * SECOND_NS), &body[ROOT_BYTES..]].concat()
 }
 
-struct Publisher {
-    node: TestSequencer,
+pub struct Publisher {
+    pub node: TestSequencer,
     logon: Attached,
     number: u64,
 }
 
 impl Publisher {
-    fn new(logic_version: u32, roles: Roles) -> Self {
+    pub fn new(logic_version: u32, roles: Roles) -> Self {
         let mut node = TestSequencer::with_logic_version(logic_version, Fsync, Replica::default(), Vec::new());
         let claim = Claim { user: User { name: *b"sixteen-letters.", roles }, ..Claim::default() };
         let logon = node.sequencer.open_session(claim, CONNECTION).expect("a new session");
@@ -61,7 +61,7 @@ impl Publisher {
     }
 
     /// Executes a command, and returns the seq in its response.
-    fn send(&mut self, body: &[u8]) -> Result<u64, RejectReason> {
+    pub fn send(&mut self, body: &[u8]) -> Result<u64, RejectReason> {
         self.number += 1;
         assert_eq!(self.node.send(&command(self.logon, self.number, body)), Verdict::Stamp);
         let stamped = self.node.sequencer.positions().stamped;

@@ -4,6 +4,8 @@ from typing import Any, Final, Self, TypeVar, final
 
 from numpy.typing import NDArray
 
+from seriatim._core.replica import Replica
+
 __all__ = [
     "LOOKUPS_MAX",
     "PAYLOAD_BYTES_MAX",
@@ -19,6 +21,7 @@ __all__ = [
     "message_rejects",
     "number_outputs",
     "omit_messages",
+    "private_excerpt",
     "probes",
     "service_sessions",
     "stamps_of",
@@ -56,6 +59,11 @@ def stamps_of(rows: NDArray[Any], commands: bytes, session: int) -> list[tuple[i
 
 def excerpt(selection: Selection | None, rows: NDArray[Any], commands: bytes, attribution: bytes) -> list[bytes]:
     """The rows, commands and attribution of the selected messages. Without a selection, only the bus commands."""
+
+def private_excerpt(
+    selection: Selection, user: bytes, replica: Replica, rows: NDArray[Any], commands: bytes, attribution: bytes
+) -> list[bytes]:
+    """Like `excerpt`, with what a service of `user` needs too, if it follows no events."""
 
 def omit_messages(selection: Selection, rows: NDArray[Any], commands: bytes) -> list[bytes]:
     """The rows and bus commands, less the messages and acks that neither a subscriber nor a service needs."""

@@ -11,6 +11,7 @@ from seriatim._common.text_files import read_text
 from seriatim._common.toml_runs import FoldedText
 from seriatim._common.validation import path_in, read_toml
 from seriatim._reload.toml_edit import with_replaced, with_string, with_table, without_table
+from seriatim.auth._topics import TOPIC_LISTS
 from seriatim.auth.keys import read_key, retiring_file
 from seriatim.errors import ConfigError
 
@@ -56,6 +57,8 @@ class Change:
         text = folded.text
         if self.action == "change":
             table = {name: each for name, each in (entries[self.name] | self.table).items() if each is not None}
+            if "topics" not in self.table.get("roles", ["topics"]):  # the role takes its lists with it
+                table = {name: each for name, each in table.items() if name in self.table or name not in TOPIC_LISTS}
             return {file: folded.unfold(with_replaced(text, [*parent, self.name], table)).encode()}
         if self.target == "users":
             return self._user_writes(file, folded.unfold(text), entries.get(self.name))

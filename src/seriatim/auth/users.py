@@ -11,6 +11,11 @@ The operator has the node's key, no name, every role, and may log on to any sess
     [control]
     key-file = "control.key"
     roles = ["administer", "observe"]
+
+    [pricer]
+    key-file = "pricer.key"
+    roles = ["topics"]
+    read-topics = ["quotes.*"]   # a topic, or a prefix with a final asterisk; also publish-topics and reply-topics
 """
 
 from collections.abc import Sequence
@@ -22,6 +27,7 @@ from seriatim._aliases import add_aliases
 from seriatim._common.pickles import loads_older_pickles
 from seriatim._common.validation import check_types, path_in, read_toml
 from seriatim.auth._assignments import RANGES_MAX, Span, check_disjoint, read_numbers, spans
+from seriatim.auth._topics import TOPIC_LISTS, TOPICS_LOGIC_VERSION, check_total, checked_topics, topic_lists
 from seriatim.auth.keys import read_key, read_retiring_key, strip_key
 from seriatim.errors import ConfigError
 from seriatim.schemas import AssignedKind, Roles
@@ -61,6 +67,12 @@ class User:
     """Self-trade groups that no other user may use."""
     retiring_key: bytes = field(default=b"", repr=False)
     """The old key, which is also accepted during a rotation."""
+    publish_topics: Sequence[str] = ()
+    """With the role `topics`: those of its messages and requests. Each is a topic, or a prefix with a final `*`."""
+    reply_topics: Sequence[str] = ()
+    """Likewise, those on which it may send and reserve replies."""
+    read_topics: Sequence[str] = ()
+    """Likewise, those to which it may subscribe."""
 
     def __post_init__(self) -> None:
         if not self.name:
@@ -70,9 +82,13 @@ class User:
             raise ConfigError(f"user {self.name!r} has no key; it must be bytes, such as `seriatim keygen` creates")
         object.__setattr__(self, "key", strip_key(self.key))
         object.__setattr__(self, "retiring_key", strip_key(self.retiring_key))
+        for setting, name in TOPIC_LISTS.items():
+            object.__setattr__(self, name, checked_topics(getattr(self, name), f"user {self.name!r}: {setting}"))
         check_types(self)
         if not self.roles:
             raise ConfigError(f"user {self.name!r} has no role; choose from {', '.join(ROLES)}")
+        if (lists := topic_lists(self)) and Roles.TOPICS not in self.roles:
+            raise ConfigError(f"user {self.name!r} has {min(lists)} without the role `topics`; add that role")
         for kind in AssignedKind:
             self.owned(kind)
 
@@ -119,10 +135,18 @@ def check_users(users: Sequence[User], key: bytes, retiring_key: bytes = b"") ->
         raise ConfigError(
             f"{ranges:,} ranges of accounts and self-trade groups; the limit is {RANGES_MAX:,} across all users"
         )
+    check_total(users)
 
 
 def check_owned(users: Sequence[User], logic_version: int | None) -> None:
-    """Raise ConfigError if a user has assignments and the logic version predates them."""
+    """Raise ConfigError if a user has assignments or topics, and the logic version predates them."""
+    if (logic_version or TOPICS_LOGIC_VERSION) < TOPICS_LOGIC_VERSION and (
+        user := next(filter(topic_lists, users), None)
+    ):
+        raise ConfigError(
+            f"user {user.name!r} has topics of its own, which logic version {logic_version} does not support; omit "
+            f"--logic-version, or set it to at least {TOPICS_LOGIC_VERSION}"
+        )
     owner = next((user.name for user in users if user.accounts or user.self_trade_groups), None)
     if owner is not None and logic_version is not None and logic_version < ASSIGNMENTS_LOGIC_VERSION:
         raise ConfigError(
@@ -162,10 +186,11 @@ def read_users(path: Path | None) -> tuple[User, ...]:
 
 
 def _read_user(path: Path, name: str, table: Any) -> User:
-    if not isinstance(table, dict) or set(table) - set(OWNED) != FIELDS:
-        unknown = sorted(table.keys() - FIELDS - OWNED.keys()) if isinstance(table, dict) else []
+    optional = [*OWNED, *TOPIC_LISTS]
+    if not isinstance(table, dict) or table.keys() - optional != FIELDS:
+        unknown = sorted(table.keys() - FIELDS - set(optional)) if isinstance(table, dict) else []
         raise ConfigError(
-            f"user {name!r} needs {' and '.join(sorted(FIELDS))}, may have {' and '.join(OWNED)}, and nothing else"
+            f"user {name!r} needs {' and '.join(sorted(FIELDS))}, may have {', '.join(optional)}, and nothing else"
             + (f": remove {unknown[0]!r}" if unknown else "")
         )
     key_file = path_in(path.parent, f"user {name!r}: key-file", table["key-file"])
@@ -181,7 +206,8 @@ def _user_from_table(name: str, table: dict[str, Any], key: bytes) -> User:
     for role in role_names:
         roles |= ROLES[role]
     accounts, groups = (read_numbers(table.get(field, []), f"user {name!r}: {field}") for field in OWNED)
-    return User(name, key, roles, accounts, groups)
+    topics = {field: table.get(setting, ()) for setting, field in TOPIC_LISTS.items()}
+    return User(name, key, roles, accounts, groups, **topics)
 
 
 add_aliases(globals())

@@ -11,7 +11,7 @@ use engine::downgrade::downgrade_row;
 use engine::rows::EventRow;
 use messages::SBE_SCHEMA_VERSION;
 use pyo3::prelude::*;
-use recorder::excerpt::Excerpt;
+use recorder::excerpt::{Excerpt, is_service_of};
 use recorder::instrument_rows::InstrumentRow;
 use recorder::pieces::{ATTRIBUTION_MARK, COMMANDS_MARK, PIECE_BYTES, Pieces};
 use recorder::span::Span;
@@ -73,6 +73,7 @@ struct Subscription {
     selection: Option<Py<SelectionHandle>>,
     schema_version: u16,
     is_selective: bool,
+    is_private: bool,
 }
 
 struct Stream {
@@ -103,7 +104,7 @@ impl Stream {
         self.sent_bytes < self.quota_bytes && (*user == OPERATOR || !replica.engine().user_status(user).is_disabled())
     }
 
-    fn send_run(&mut self, run: &ExecutedRun, recipients: &mut Recipients) {
+    fn send_run(&mut self, run: &ExecutedRun, replica: &Replica, recipients: &mut Recipients) {
         if !self.subscription.wants_events {
             let from_seq = self.next_seq;
             let is_new = |block: SealedBlock| block.first_seq + u64::from(block.count) > from_seq;
@@ -113,6 +114,11 @@ impl Stream {
         let mut excerpt = std::mem::take(&mut self.excerpt);
         let selection = self.subscription.selection.as_ref().map(|handle| &handle.get().0);
         match selection {
+            Some(selection) if self.subscription.is_private => {
+                let (user, record) = (&self.subscription.user, (run.rows, run.commands, run.attribution));
+                excerpt.fill_private(selection, user, record, |session| is_service_of(replica, user, session));
+                self.write_excerpt(run.span, &excerpt);
+            }
             Some(selection) if self.subscription.is_selective => {
                 let commands = if recipients.exclude(selection, run) { &[] } else { run.commands };
                 excerpt.fill(Some(selection), run.rows, commands, run.attribution);
@@ -207,7 +213,7 @@ impl LiveStream {
         let stream = &mut *lock(&self.0);
         stream.is_attached = stream.is_attached && run.span.first_seq <= stream.next_seq && stream.may_send(replica);
         if stream.is_attached && run.span.next_seq > stream.next_seq {
-            stream.send_run(run, recipients);
+            stream.send_run(run, replica, recipients);
             stream.next_seq = run.span.next_seq;
             stream.flush();
         }

@@ -197,6 +197,7 @@ impl Agent {
         handoff.users.poll(|list| {
             let revoked = self.node.egress.connections.replace_users(list.users);
             self.node.sequencer.replace_users(&list.listed, &list.assigned, revoked.predicate());
+            self.node.sequencer.grant_topics(&list.granted);
             self.node.sequencer.set_listed_users_only(list.listed_users_only);
             work += 1;
         });

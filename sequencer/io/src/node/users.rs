@@ -4,6 +4,7 @@ use hmac::{Hmac, KeyInit, Mac};
 use messages::logon_codec::LogonDecoder;
 use messages::roles::Roles;
 use sequencer::ingress::intake::ConnectionId;
+use sequencer::session::topic_grants::TopicGrant;
 use sequencer::session::users::{self, Assignment, ListedUsers, UserName};
 use sha2::Sha256;
 use std::collections::BTreeSet;
@@ -82,6 +83,8 @@ pub struct UserList {
     pub listed: ListedUsers,
     /// Their ranges of accounts and self-trade groups, validated so that every replica accepts them.
     pub assigned: Vec<Assignment>,
+    /// Their rights to publish and to reply.
+    pub granted: Vec<TopicGrant>,
     /// True if a gateway may log on only for these users.
     pub listed_users_only: bool,
 }

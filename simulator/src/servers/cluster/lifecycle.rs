@@ -102,7 +102,16 @@ impl Cluster {
         };
         let sequencer = SequencerConfig { logic_version: self.hosts[index].release, ..self.sequencer };
         let assigned = assignments().to_vec();
-        (config, EpochConfig { sequencer, assigned, users: Default::default(), listed_users_only: false })
+        (
+            config,
+            EpochConfig {
+                sequencer,
+                assigned,
+                granted: Vec::new(),
+                users: Default::default(),
+                listed_users_only: false,
+            },
+        )
     }
 
     /// Moves the blocks through the newest record's commit index to the segments, as opening a journal does.

@@ -7,8 +7,8 @@ import java.util.Optional;
 
 /**
  * Receives each message of some topics once, in log order, also through failovers. It reads from a recorder, and needs
- * the role {@code observe}. It is for one thread at a time, but any thread may close it. A wait notices that, or an
- * interrupt, within 0.1 s.
+ * the role {@code observe}, or these topics among the user's {@code read-topics}. It is for one thread at a time, but
+ * any thread may close it. A wait notices that, or an interrupt, within 0.1 s.
  *
  * <p>After {@link SeriatimException.Disconnected}, which follows an outage longer than {@link Config#reconnect}, it may
  * be polled again.
