@@ -3253,7 +3253,7 @@ class AwaitReplies(Message, schema=SCHEMA, template_id=155, block_length=8):
         self._build(session, session_epoch)
 
 
-class Reply(Message, schema=SCHEMA, template_id=156, block_length=52):
+class Reply(Message, schema=SCHEMA, template_id=156, block_length=53):
     """Header of a reply to a session's request. The Publish follows as it is logged."""
 
     __slots__ = ()
@@ -3265,11 +3265,22 @@ class Reply(Message, schema=SCHEMA, template_id=156, block_length=52):
     session = Field(UINT32, at=28, id=10002)  # the sender of the reply
     user = Field(Text(16, "ascii"), at=32, id=553)  # the owner of that session
     body_length = Field(UINT32, at=48, id=9)  # 0 if forwarding has stopped, or a recorder no longer has the request
+    # the venue has reservations: this answers only a request on its own topic
+    needs_same_topic = Field(Enumeration(Boolean, UINT8), at=52, id=10761)
 
     def __init__(
-        self, *, seq: int, time: int, reply_to: int, recipient: int, session: int, user: str, body_length: int
+        self,
+        *,
+        seq: int,
+        time: int,
+        reply_to: int,
+        recipient: int,
+        session: int,
+        user: str,
+        body_length: int,
+        needs_same_topic: Boolean,
     ) -> None:
-        self._build(seq, time, reply_to, recipient, session, user, body_length)
+        self._build(seq, time, reply_to, recipient, session, user, body_length, needs_same_topic)
 
 
 class RepliesRequest(Message, schema=SCHEMA, template_id=157, block_length=56):
@@ -3720,7 +3731,7 @@ class GatewaySessionsRequest(Message, schema=SCHEMA, template_id=195, block_leng
 
 
 class ServiceStarted(Message, schema=SCHEMA, template_id=200, block_length=92):
-    """A copy becomes the holder of its service. The topics whose replies it reserves follow, each ended by a zero byte."""
+    """A copy becomes its service's holder. The topics whose replies it reserves follow, each ended by a zero byte."""
 
     __slots__ = ()
 

@@ -142,7 +142,7 @@
     <!-- Service records (docs/reference/protocol.md). Each is the payload of a probe, which no subscriber receives. -->
 
     <sbe:message name="ServiceStarted" id="200" sinceVersion="8"
-                 description="A copy becomes the holder of its service. The topics whose replies it reserves follow, each ended by a zero byte.">
+                 description="A copy becomes its service's holder. The topics whose replies it reserves follow, each ended by a zero byte.">
         <field name="logicVersion" id="10800" type="uint32" description="of the service's code, from 1"/>
         <field name="seq" id="10005" type="SequenceNumber" description="a new version handles the inputs after it"/>
         <field name="outputs" id="10801" type="uint64" description="the number of outputs in the log"/>
@@ -253,6 +253,7 @@
         <field name="session" id="10002" type="SessionId" description="the sender of the reply"/>
         <field name="user" id="553" type="UserName" description="the owner of that session"/>
         <field name="bodyLength" id="9" type="LengthBytes" description="0 if forwarding has stopped, or a recorder no longer has the request"/>
+        <field name="needsSameTopic" id="10761" type="Boolean" description="the venue has reservations: this answers only a request on its own topic"/>
     </sbe:message>
     <sbe:message name="Outcome" id="25" description="Outcome of a command that was resent or queried.">
         <field name="clOrdId" id="11" type="ClOrdId"/>

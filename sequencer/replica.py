@@ -145,6 +145,10 @@ class Replica(Closeable):
         """
         return self._native.may_log_on(native_name(user), session, is_gateway)
 
+    def has_reservations(self) -> bool:
+        """True if any service has reserved the replies on a topic."""
+        return self._native.has_reservations()
+
     def write_funds(self, owner: str | None = None) -> bytes:
         """The funds of one or all owners, as the payload of a snapshot's FUND section."""
         return self._native.write_funds(None if owner is None else native_name(owner))

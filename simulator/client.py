@@ -109,7 +109,7 @@ class SimulatedClient(Client):
         """Like `Client.request`. It skips idle time like the venue's `advance`."""
         check_time("timeout_s", timeout_s := self._timeout(timeout_s))
         message, venue = encode_message(topic, payload), self.venue
-        with closing(self._session.expect_reply()) as reply:
+        with closing(self._session.expect_reply(topic)) as reply:
             acknowledge_request(reply, response := self.call(message, key=key))
             is_replied = partial(venue.native.has_reply, self.session, acknowledged_seq(response))
             venue._advance(timeout_s, lambda: reply.is_ready, is_replied)

@@ -95,10 +95,14 @@ def _read_planned(plan: MessagePlan, stored: DerivedSegment, seq: int) -> Record
 
 
 class ReplySearch:
-    """Finds the first reply to each of some requests, in steps of bounded length."""
+    """Finds the first reply to each of some requests, in steps of bounded length. With `needs_same_topic`, a reply
+    counts only on its request's topic.
+    """
 
-    def __init__(self, log: EventLog, requests: Iterable[Request]) -> None:
-        self._log, self._pending = log, set(requests)
+    def __init__(self, log: EventLog, requests: Iterable[Request], *, needs_same_topic: bool = False) -> None:
+        self._log, self._pending, self.needs_same_topic = log, set(requests), needs_same_topic
+        self._topics: dict[int, str] | None = {} if needs_same_topic else None
+        """The topic of each request that has been read, by seq; empty for a seq without a message."""
         self.frames: dict[Request, bytes] = {}
         """The padded `Reply` frame of each request that is answered, or truncated."""
         self._seq = 0
@@ -122,6 +126,8 @@ class ReplySearch:
             if not self._log._first_seqs:
                 self._pending.clear()
             return
+        if self._topics is not None:
+            self._read_topics(self._topics)
         with self._log._reading(segment.start) as stored:
             if is_indexed := _indexed_from(stored) <= seq:
                 self._search_index(stored, segment)
@@ -130,6 +136,17 @@ class ReplySearch:
             self._seq = SEQ_MAX if record is None else min(self._search_record(record), segment.stop)
         if self._seq == SEQ_MAX:
             self._pending.clear()
+
+    def _read_topics(self, topics: dict[int, str]) -> None:
+        unread = {seq for seq, _ in self._pending} - topics.keys()
+        while unread:
+            found = {(seq := min(unread)): ""}
+            if (record := read_with_messages(self._log, seq)) is not None:
+                events = record.events
+                messages = Selection(None, 0).messages(events.rows, events.commands, events.attribution, tuple)
+                found |= {at: topic for at, _, topic, *_ in messages if at in unread}
+            topics |= found
+            unread -= found.keys()
 
     def _search_index(self, stored: Entries, segment: range) -> None:
         answered = defaultdict[int, set[Request]](set)
@@ -151,7 +168,7 @@ class ReplySearch:
     def _search_record(self, record: Record) -> int:
         """Return the seq after the record."""
         events = record.events
-        self._add(first_replies(self._pending, events.rows, events.commands, events.attribution))
+        self._add(first_replies(self._pending, self._topics, events.rows, events.commands, events.attribution))
         return record.next_seq
 
     def _add(self, frames: dict[Request, bytes]) -> None:

@@ -19,7 +19,8 @@ SLICE_S = 0.02
 
 
 class RepliesSource(Response):
-    """The first reply to each listed request. `collect` extends the log to the replica's position.
+    """The first reply to each listed request. `collect` extends the log to the replica's position. While
+    `has_reservations` returns True, only a reply on its request's topic counts.
 
     Raises FollowRefused for a malformed list, and for a session that the user may not log on to.
     """
@@ -31,9 +32,12 @@ class RepliesSource(Response):
         barrier: ReadBarrier,
         request: RepliesRequest,
         may_log_on: Callable[[int], bool | None],
+        *,
+        has_reservations: Callable[[], bool],
     ) -> None:
         self._log, self._collect, self._barrier = log, collect, barrier
         self._lookups, self._may_log_on = bytes(request.requests), may_log_on
+        self._has_reservations = has_reservations
         self._search: ReplySearch | None = None
         self._is_sent = False
 
@@ -47,7 +51,9 @@ class RepliesSource(Response):
             return []
         if (wait := self._barrier.pending()) is not None:
             return self._suspend(wait)
-        search = self._search = self._search or self._begin()
+        search, needs_same_topic = self._search, self._has_reservations()
+        if search is None or search.needs_same_topic != needs_same_topic:
+            search = self._search = self._begin(needs_same_topic)
         deadline = time.monotonic() + SLICE_S
         while not search.step():
             if time.monotonic() > deadline:
@@ -55,11 +61,11 @@ class RepliesSource(Response):
         self._is_sent = True
         return chunk_bytes(b"".join(frame for _, frame in sorted(search.frames.items())), rows_max, FundsChunk)
 
-    def _begin(self) -> ReplySearch:
+    def _begin(self, needs_same_topic: bool) -> ReplySearch:
         if len(self._lookups) % LOOKUP.size or len(self._lookups) > LOOKUPS_MAX * LOOKUP.size:
             raise FollowRefused("the list of requests is malformed, or too long", FollowEnd.UNSUPPORTED_VERSION)
         requests = list(LOOKUP.iter_unpack(self._lookups))
         if not all(map(self._may_log_on, {session for _, session in requests})):
             raise FollowRefused("a session has expired, or belongs to another user", FollowEnd.NOT_ALLOWED)
         self._collect()
-        return ReplySearch(self._log, requests)
+        return ReplySearch(self._log, requests, needs_same_topic=needs_same_topic)

@@ -373,7 +373,10 @@ class ReplayService(Closeable):
         if isinstance(request, RepliesRequest):
             name = request.user or ""
             may_log_on = partial(replica.may_log_on, name, is_gateway=self._is_gateway(name))
-            return RepliesSource(self._event_log, self._context.committer.collect, barrier, request, may_log_on)
+            collect = self._context.committer.collect
+            return RepliesSource(
+                self._event_log, collect, barrier, request, may_log_on, has_reservations=replica.has_reservations
+            )
         if isinstance(request, OwnersRequest):
             return OwnersSource(replica, barrier, request, self._roles[request.user or ""])
         if isinstance(request, StatementRequest):

@@ -85,7 +85,7 @@ class LogReads:
         with suppress(TimeoutError):
             async with asyncio.timeout(timeout_s):
                 while not client._session.is_closed:
-                    if reply := next((it for it in replies.receive_many(0) if it.reply_to == seq), None):
+                    if reply := self._take_reply(replies, topic, seq):
                         return reply
                     await self._scheduler.log_grown(self._host.block_count())
                 raise Disconnected("the client was closed before the reply arrived")
@@ -95,10 +95,14 @@ class LogReads:
         """Like `reply`, but no other task runs meanwhile."""
         replies = Subscription[SequencedMessage](self.bus(None), (), start=seq, recipient=client.session)
         self._scheduler.block(QUERY_S)
-        if not (reply := next((it for it in replies.receive_many(0) if it.reply_to == seq), None)):
+        if not (reply := self._take_reply(replies, topic, seq)):
             self._scheduler.block(timeout_s)  # only another task could reply
             raise _no_reply(topic, seq, timeout_s)
         return reply
+
+    def _take_reply(self, replies: Subscription[SequencedMessage], topic: str, seq: int) -> SequencedMessage | None:
+        own = (it for it in replies.receive_many(0) if it.reply_to == seq)
+        return next((it for it in own if it.topic == topic or not self._host.has_reservations()), None)
 
     def source(self, content: str, start: Start, *_: float) -> "HostSource":
         return HostSource(self._scheduler, self._log, content, *start[:2])

@@ -52,6 +52,7 @@ from tests.command_line import output_of
 from tests.dataset.imported import AAPL, DATA, ROOT, import_file, needs_data
 from tests.dataset.written_venue import START_NS, WrittenVenue, write_random_venue
 from tests.recorder.recorder_help import remove_segments
+from tests.reservations import reserving
 
 OAK, ELM = Instrument(7, "OAK", Decimal(1), Decimal(1)), Instrument(9, "ELM", Decimal(1), Decimal(1))
 IOC: dict[str, Any] = {"time_in_force": TimeInForce.IMMEDIATE_OR_CANCEL}
@@ -249,6 +250,22 @@ def test_tasks_exchange_requests_and_follow_the_log(tmp_path: Path):
 
     backtest(record(tmp_path, []), program)
     assert seen == [b"hi", b"hi", 1]
+
+
+@pytest.mark.parametrize(("reserved", "expected"), [((), "other"), (("echo",), "echo")])
+def test_a_reservation_makes_a_request_wait_for_its_own_topic(tmp_path: Path, reserved: tuple[str], expected: str):
+    topics = []
+
+    async def program() -> None:
+        async with AsyncClient(name="service:x") as client:
+            await client.call(reserving(*reserved))
+            seq = await client.publish("echo", b"", key="once")
+            for topic in "other", "echo":
+                await client.call(encode(topic, b"", seq, client.session))
+            topics.append((await client.request("echo", b"", key="once")).topic)
+
+    backtest(record(tmp_path, []), program)
+    assert topics == [expected]
 
 
 def test_clients_are_served_in_the_order_in_which_they_sent(tmp_path: Path):

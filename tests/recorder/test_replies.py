@@ -20,6 +20,7 @@ from seriatim.recorder.event_log import Record
 from seriatim.schemas import FollowContent, FollowEnd, Roles
 from tests.dataset.written_venue import OPERATOR
 from tests.recorder.raw_recorder import Peer, ServedVenue, following, reflecting, selecting, template_of
+from tests.reservations import reserving
 
 pytestmark = pytest.mark.system
 
@@ -67,7 +68,7 @@ def test_the_first_acknowledged_reply_is_found_before_and_after_its_commit(venue
     venue.publish(TRADER, "echo", b"rejected", (first, CALLER))
     venue.publish(SERVICE, "echo", b"misaddressed", (unanswered, TRADER))
     time_ns, seq = venue.time_ns, venue.publish(SERVICE, "echo", b"odd", (first, CALLER))
-    header = partial(schemas.Reply, recipient=CALLER)
+    header = partial(schemas.Reply, recipient=CALLER, needs_same_topic=schemas.Boolean.FALSE)
     body = encode("echo", b"odd", first, CALLER)
     expected = [(header(seq=seq, time=time_ns, reply_to=first, session=SERVICE, user="", body_length=len(body)), body)]
     assert venue.replies(unanswered) == []
@@ -79,6 +80,20 @@ def test_the_first_acknowledged_reply_is_found_before_and_after_its_commit(venue
         *found, (own, _) = venue.replies(last, unanswered, first, first)
         assert (found, own.seq, own.user) == (expected, venue.seq, "alice")
         venue.running.catch_up()
+
+
+def test_a_reply_on_another_topic_is_skipped_while_any_topic_is_reserved(venue: Venue):
+    def found(*reserved: str) -> list[int]:
+        venue.send_bytes(SERVICE, reserving(*reserved))
+        venue.end_block()
+        return [header.seq for header, _ in venue.replies(1, *requests)]
+
+    requests = [venue.publish(CALLER, topic) for topic in ("echo", "other")]
+    first, second = (venue.publish(CALLER, "other", reply=(seq, CALLER)) for seq in requests)
+    assert (found(), found("echo")) == ([first, second], [second])
+    venue.running.catch_up()
+    own = venue.publish(SERVICE, "echo", reply=(requests[0], CALLER))
+    assert (found("echo"), found()) == ([own, second], [first, second])
 
 
 def test_the_longest_response_takes_several_chunks(venue: Venue):

@@ -6,11 +6,13 @@ from decimal import Decimal
 import pytest
 
 from seriatim import AsyncClient, ClientConfig, follow_async, subscribe_async
+from seriatim._core.bus import encode
 from seriatim.client import fetch_instruments
 from seriatim.engine import Instrument, NewOrder, Side
 from seriatim.errors import Disconnected, LogRewound, NoAnswer, NoRecorder
 from seriatim.services import Service
 from seriatim.simulator import SimulatedVenue
+from tests.reservations import reserving
 
 TERMS = Instrument(1, "OAK", Decimal(1), Decimal(1))
 CALM = pytest.mark.seriatim(nodes=3, seeds=2, faults=())
@@ -50,6 +52,25 @@ def test_only_a_repeated_request_needs_a_recorder():
             client.request("count", b"", key="once", timeout_s=1)
         venue.start_recorder()
         assert client.request("count", b"", key="once") == reply
+
+
+@pytest.mark.parametrize(("reserved", "expected"), [((), b"forged"), (("price",), b"real")])
+def test_only_a_reply_on_its_topic_answers_a_request_once_a_topic_is_reserved(reserved: tuple[str], expected: bytes):
+    async def program() -> list[bytes]:
+        async with (
+            AsyncClient() as caller,
+            AsyncClient(name="service:x") as service,
+            subscribe_async("price") as requests,
+        ):
+            await service.call(reserving(*reserved))
+            reply = asyncio.create_task(caller.request("price", b"", key="once"))
+            request = await anext(requests)
+            await caller.call(encode("other", b"forged", request.seq, request.session))
+            await service.call(encode("price", b"real", request.seq, request.session))
+            return [(await reply).payload, (await caller.request("price", b"", key="once")).payload]
+
+    with SimulatedVenue(faults=(), timing="production") as venue:
+        assert venue.run_async(program()) == [expected] * 2
 
 
 def test_a_subscription_waits_for_its_recorder_and_loses_nothing():

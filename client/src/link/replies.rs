@@ -19,9 +19,9 @@ const LOOKUPS_RUNNING_MAX: usize = 4;
 const STREAM_IDLE_NS: i64 = 3 * SECOND_NS;
 
 impl<T: Transport> Link<T> {
-    /// Begins to wait for the first reply to a message, which the session must send afterwards. Pass its seq to
-    /// [`Link::await_reply`]. The read's output is the reply, and it has no timeout of its own.
-    pub fn expect_reply(&mut self, slot: Slot) -> Result<ReadId, Error> {
+    /// Begins to wait for the first reply to a message on `topic`, which the session must send afterwards. Pass its
+    /// seq to [`Link::await_reply`]. The read's output is the reply, and it has no timeout of its own.
+    pub fn expect_reply(&mut self, slot: Slot, topic: &str) -> Result<ReadId, Error> {
         if self.session(slot).is_closed() {
             return Err(Error::NotConnected);
         }
@@ -29,7 +29,7 @@ impl<T: Transport> Link<T> {
             self.ask_for_replies(slot);
         }
         let id = self.reads.new_id();
-        self.reads.replies.insert(id, slot);
+        self.reads.replies.insert(id, slot, topic);
         Ok(id)
     }
 
@@ -194,11 +194,27 @@ impl<T: Transport> Link<T> {
         }
     }
 
+    /// Returns true if a stream may have replies of a venue with reservations, which it cannot mark. No such venue has
+    /// a node or a current recorder that needs a stream.
+    fn is_outdated(&self, stream: ReadId) -> bool {
+        self.stream_status(stream).is_some_and(|status| status.schema_version >= REPLY_SCHEMA_VERSION)
+            && self.active.as_ref().is_none_or(|node| node.handshake.schema_version >= REPLY_SCHEMA_VERSION)
+    }
+
     fn read_reply_stream(&mut self, slot: Slot, stream: ReadId, now_ns: i64) {
+        if self.is_outdated(stream) {
+            let requester = self.reads.replies.requesters.get_mut(&slot).expect("a stream has a requester");
+            (requester.stream, requester.needs_stream) = (None, false);
+            self.reads.remove(stream);
+            self.reads.is_unsettled = true;
+            return self.reads.replies.restart(slot);
+        }
         loop {
             match self.reads.take(stream) {
                 Ok(Some(Output::Batch(batch))) => match Messages::select(batch, &self.replies_to(slot)) {
-                    Ok(all) => (0..).map_while(|at| all.get(at)).for_each(|it| self.reads.replies.on_reply(slot, it)),
+                    Ok(all) => {
+                        (0..).map_while(|at| all.get(at)).for_each(|it| self.reads.replies.on_reply(slot, it, false))
+                    }
                     Err(error) => return self.fail_replies(slot, error.into()),
                 },
                 Ok(Some(_)) => {}

@@ -4,6 +4,9 @@
 //! reports that it has stopped: a *period*. A request that was sent in the current period needs nothing else. Any
 //! other, such as one that was repeated or has seen a failover, is looked up once at a recorder, as of a seq within the
 //! period. Where the venue is too old for this, a stream of the session's replies takes the place of the node.
+//!
+//! While a venue has reservations, only a reply on the request's own topic answers it. The node marks the replies to
+//! which that applies, and a recorder's lookup skips the others.
 
 use super::batch::Message;
 use super::request::Request;
@@ -37,9 +40,23 @@ enum State {
     Ended,
 }
 
+/// A reply that the node or a stream has delivered.
+struct Candidate {
+    message: Message<'static>,
+    needs_same_topic: bool,
+}
+
+impl Candidate {
+    /// Returns the message if it answers a request on this topic.
+    fn response_to(&self, topic: &str) -> Option<Message<'static>> {
+        (!self.needs_same_topic || self.message.topic == topic).then(|| self.message.clone())
+    }
+}
+
 /// One caller's wait.
 struct Ticket {
     slot: Slot,
+    topic: String,
     seq: u64,
     state: State,
     /// True if an earlier command has published the request. Its sender may not have read its ack yet.
@@ -57,8 +74,8 @@ pub struct Requester {
     unacknowledged: usize,
     /// The seqs and ids of the other tickets that have not ended.
     waiting: BTreeSet<(u64, ReadId)>,
-    /// The first replies to other seqs, while there are unacknowledged tickets.
-    early: BTreeMap<u64, Message<'static>>,
+    /// The replies to other seqs, oldest first, while there are unacknowledged tickets.
+    early: BTreeMap<u64, Vec<Candidate>>,
     early_bytes: usize,
     /// True if the node or its recorders are too old to forward and look up replies.
     pub needs_stream: bool,
@@ -105,11 +122,12 @@ impl Replies {
     }
 
     /// Adds the ticket of a request that is about to be sent.
-    pub fn insert(&mut self, id: ReadId, slot: Slot) {
+    pub fn insert(&mut self, id: ReadId, slot: Slot, topic: &str) {
         let requester = self.requesters.entry(slot).or_default();
         requester.unacknowledged += 1;
-        let state = State::Unacknowledged { period: requester.period };
-        self.tickets.insert(id, Ticket { slot, seq: 0, state, is_repeated: false, forwarded: None, result: None });
+        let (state, topic) = (State::Unacknowledged { period: requester.period }, topic.into());
+        self.tickets
+            .insert(id, Ticket { slot, topic, seq: 0, state, is_repeated: false, forwarded: None, result: None });
     }
 
     /// Begins a period of the node. Replies from before it may have been missed.
@@ -147,8 +165,8 @@ impl Replies {
         else {
             return;
         };
-        (ticket.seq, ticket.state, ticket.forwarded) = (seq, State::Missed, requester.early.get(&seq).cloned());
-        ticket.is_repeated = !is_new;
+        (ticket.seq, ticket.state, ticket.is_repeated) = (seq, State::Missed, !is_new);
+        ticket.forwarded = requester.early.get(&seq).into_iter().flatten().find_map(|it| it.response_to(&ticket.topic));
         requester.waiting.insert((seq, id));
         requester.unacknowledged -= 1;
         if requester.unacknowledged == 0 {
@@ -176,35 +194,41 @@ impl Replies {
             return;
         }
         match message_of(reply) {
-            Some(message) => self.on_reply(slot, message),
-            None => {
-                self.end_period(slot);
-                self.stopped.push(slot);
-            }
+            Some(message) => self.on_reply(slot, message, reply.needs_same_topic),
+            None => self.restart(slot),
         }
     }
 
+    /// Ends a session's period, and lets the link ask the node again.
+    pub fn restart(&mut self, slot: Slot) {
+        self.end_period(slot);
+        self.stopped.push(slot);
+    }
+
     /// Takes a reply that the node or the session's stream has delivered.
-    pub fn on_reply(&mut self, slot: Slot, message: Message) {
+    pub fn on_reply(&mut self, slot: Slot, message: Message, needs_same_topic: bool) {
         // Any publisher can name any seq, also that of a later request.
         let seq = message.reply_to;
         let Some(requester) = self.requesters.get_mut(&slot).filter(|_| seq < message.seq) else { return };
         let ids = Vec::from_iter(requester.waiting.range((seq, 0)..=(seq, ReadId::MAX)).map(|(_, id)| *id));
+        let reply = Candidate { message: message.into_owned(), needs_same_topic };
+        for id in &ids {
+            let ticket = self.tickets.get_mut(id).expect("a waiting ticket exists");
+            ticket.forwarded = ticket.forwarded.take().or_else(|| reply.response_to(&ticket.topic));
+        }
         if ids.iter().all(|id| self.tickets[id].is_repeated)
             && requester.unacknowledged > 0
-            && !requester.early.contains_key(&seq)
+            && requester.early.get(&seq).and_then(|kept| kept.last()).is_none_or(|last| last.needs_same_topic)
         {
-            requester.early_bytes += ENTRY_BYTES + message.payload.len();
-            requester.early.insert(seq, message.clone().into_owned());
+            requester.early_bytes += ENTRY_BYTES + reply.message.payload.len();
+            requester.early.entry(seq).or_default().push(reply);
             if requester.early_bytes > EARLY_BYTES_MAX && requester.period != 0 {
                 self.last_period += 1;
                 (requester.period, requester.early, requester.early_bytes) = (self.last_period, BTreeMap::new(), 0);
             }
         }
         for id in ids {
-            let ticket = self.tickets.get_mut(&id).expect("a waiting ticket exists");
-            ticket.forwarded.get_or_insert_with(|| message.clone().into_owned());
-            if ticket.state == State::Covered {
+            if self.tickets[&id].state == State::Covered {
                 self.cover(id);
             }
         }

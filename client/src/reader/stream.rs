@@ -85,6 +85,8 @@ pub struct StreamStatus {
     pub end_seq: u64,
     /// The channel of the recorder that is in use, or being connected to.
     pub channel: String,
+    /// The highest schema version of the recorders that were asked.
+    pub schema_version: u16,
     /// True while that recorder serves the stream.
     pub is_served: bool,
     /// Set once the stream has all that the recorder's journal held when it connected: the seq that follows. A recorder
@@ -109,6 +111,7 @@ pub(crate) struct Stream {
     /// The end of the journal when this connection began.
     target_seq: Option<u64>,
     caught_up_seq: Option<u64>,
+    schema_version: u16,
     /// True once a recorder has accepted the start position.
     pub is_open: bool,
     /// True until the program has learned that.
@@ -129,6 +132,7 @@ impl Stream {
             end_seq: 0,
             target_seq: None,
             caught_up_seq: None,
+            schema_version: 0,
             is_open: false,
             reports_opening: true,
             interruption: None,
@@ -142,7 +146,8 @@ impl Stream {
 
     pub fn status(&self, channel: String, is_served: bool) -> StreamStatus {
         let caught_up_seq = self.caught_up_seq.filter(|_| is_served);
-        StreamStatus { journal: self.position.journal, end_seq: self.end_seq, channel, is_served, caught_up_seq }
+        let (journal, end_seq, schema_version) = (self.position.journal, self.end_seq, self.schema_version);
+        StreamStatus { journal, end_seq, channel, schema_version, is_served, caught_up_seq }
     }
 
     pub fn has_batches(&self) -> bool {
@@ -243,6 +248,7 @@ impl Exchange for Stream {
             })
         });
         (self.partial, self.target_seq, self.caught_up_seq) = Default::default();
+        self.schema_version = self.schema_version.max(challenge.schema_version);
         Some([request.signed(challenge), trailer].concat())
     }
 

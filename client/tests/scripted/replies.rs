@@ -12,11 +12,15 @@ const SESSION: u32 = 1;
 
 /// Returns the frame of the reply `seq`; with 0, a frame without a body.
 fn reply(seq: u64, reply_to: u64) -> Vec<u8> {
-    let (message, mut body) =
-        (Publish { topic: "a", payload: &[0; 16_000], reply_to, recipient: SESSION }, vec![0; 17_000]);
+    reply_on("a", false, seq, reply_to)
+}
+
+fn reply_on(topic: &str, needs_same_topic: bool, seq: u64, reply_to: u64) -> Vec<u8> {
+    let (message, mut body) = (Publish { topic, payload: &[0; 16_000], reply_to, recipient: SESSION }, vec![0; 17_000]);
     let length = if seq == 0 { 0 } else { message.write(&mut body) };
     encoded(17_000, |it| {
-        Reply { seq, reply_to, recipient: SESSION, body: &body[..length], ..Reply::default() }.write(it)
+        Reply { seq, reply_to, recipient: SESSION, needs_same_topic, body: &body[..length], ..Reply::default() }
+            .write(it)
     })
 }
 
@@ -34,7 +38,7 @@ impl Requester {
     }
 
     fn expect(&mut self) -> ReadId {
-        self.script.link.expect_reply(self.slot).unwrap()
+        self.script.link.expect_reply(self.slot, "a").unwrap()
     }
 
     fn acknowledge(&mut self, id: ReadId, seq: u64, is_new: bool) {
@@ -220,4 +224,52 @@ fn a_stream_serves_the_other_requests_after_the_one_that_needed_it_has_ended() {
     it.script.link.end_read(repeated);
     it.script.run(2);
     assert_eq!(last_request(&it.script.accept_as(RECORDER, 7))[16..24], 6_u64.to_le_bytes());
+}
+
+#[test]
+fn a_reply_on_another_topic_is_skipped_only_with_reservations_also_before_the_ack() {
+    for (has_reservations, expected) in [(false, [7, 8]), (true, [9, 10])] {
+        let mut it = Requester::new(8);
+        let (early, late) = (it.expect(), it.request(6, true));
+        for (topic, seq, reply_to) in [("b", 7, 5), ("b", 8, 6), ("a", 9, 5), ("a", 10, 6), ("a", 11, 5)] {
+            it.forward(reply_on(topic, has_reservations, seq, reply_to));
+        }
+        it.acknowledge(early, 5, true);
+        assert_eq!([early, late].map(|id| it.reply_seq(id)), expected.map(Some));
+    }
+}
+
+#[test]
+fn a_reply_on_another_topic_that_is_forwarded_during_a_lookup_is_skipped() {
+    let mut it = Requester::new(8);
+    let id = it.request(5, false);
+    it.forward(reply_on("b", true, 101, 5));
+    it.serve_lookup(&[]);
+    assert_eq!(it.reply_seq(id), None);
+    it.forward(reply_on("a", true, 102, 5));
+    assert_eq!(it.reply_seq(id), Some(102));
+}
+
+#[test]
+fn a_stream_that_reaches_a_current_recorder_gives_way_to_a_current_node_and_a_lookup() {
+    let mut it = Requester::new(8);
+    let id = it.request(5, false);
+    report(&it.node, 100);
+    it.script.run(2);
+    it.script.accept_as(RECORDER, 7);
+    it.script.run(2);
+    let stream = it.script.accept(RECORDER, None);
+    it.script.run(2);
+    assert!(stream.borrow().is_closed);
+    assert_eq!((it.times_asked(), it.serve_lookup(&[reply(7, 5)])), (2, 1));
+    assert_eq!(it.reply_seq(id), Some(7));
+}
+
+#[test]
+fn the_stream_of_an_older_node_stays_with_a_current_recorder() {
+    let mut it = Requester::new(7);
+    it.request(5, true);
+    let stream = it.script.accept(RECORDER, None);
+    it.script.run(2);
+    assert!(!stream.borrow().is_closed);
 }

@@ -200,16 +200,19 @@ pub mod bus {
     #[pyfunction]
     fn first_replies(
         mut requests: BTreeSet<(u64, u32)>,
+        topics: Option<BTreeMap<u64, String>>,
         rows: Buffer<'_, EventRow>,
         commands: &[u8],
         attribution: &[u8],
     ) -> PyResult<BTreeMap<(u64, u32), Vec<u8>>> {
         let (owners, mut frames) = (session_owners(attribution).ok_or_else(missing_sender)?, BTreeMap::new());
         for command @ BusCommand { row, sender, body, .. } in bus_commands(commands, &rows) {
-            let Some(Publish { reply_to, recipient, .. }) = command.acknowledged_message() else { continue };
-            if (1..row.seq).contains(&reply_to) && requests.remove(&(reply_to, recipient)) {
+            let Some(Publish { topic, reply_to, recipient, .. }) = command.acknowledged_message() else { continue };
+            let fits = topics.as_ref().is_none_or(|topics| topics.get(&reply_to).is_some_and(|own| own == topic));
+            if (1..row.seq).contains(&reply_to) && fits && requests.remove(&(reply_to, recipient)) {
                 let user = user_of_label(owners.get(&sender).ok_or_else(missing_sender)?.0);
-                let reply = Reply { seq: row.seq, time_ns: row.time_ns, reply_to, recipient, sender, user, body };
+                let (seq, time_ns, needs_same_topic) = (row.seq, row.time_ns, topics.is_some());
+                let reply = Reply { seq, time_ns, reply_to, recipient, sender, user, needs_same_topic, body };
                 frames.insert((reply_to, recipient), padded(&reply));
             }
         }

@@ -184,6 +184,10 @@ impl ReplicaHandle {
         self.read(py, Replica::services_seq)
     }
 
+    fn has_reservations(&self, py: Python<'_>) -> PyResult<bool> {
+        self.read(py, |replica| replica.services().has_reservations())
+    }
+
     fn plan_generation(&self, py: Python<'_>, created_ns: i64, now_ns: i64) -> PyResult<Option<u32>> {
         self.call(py, |replica| Ok(replica.plan_generation(created_ns, now_ns)))
     }

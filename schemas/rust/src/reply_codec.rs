@@ -7,7 +7,7 @@ pub use crate::SBE_SCHEMA_ID;
 pub use crate::SBE_SCHEMA_VERSION;
 pub use crate::SBE_SEMANTIC_VERSION;
 
-pub const SBE_BLOCK_LENGTH: u16 = 52;
+pub const SBE_BLOCK_LENGTH: u16 = 53;
 pub const SBE_TEMPLATE_ID: u16 = 156;
 
 pub mod encoder {
@@ -225,6 +225,14 @@ pub mod encoder {
             self.get_buf_mut().put_u32_at(offset, value);
             self
         }
+
+        /// REQUIRED enum
+        #[inline]
+        pub fn needs_same_topic(&mut self, value: boolean::Boolean) -> &mut Self {
+            let offset = self.offset + 52;
+            self.get_buf_mut().put_u8_at(offset, value as u8);
+            self
+        }
     }
 } // end encoder
 
@@ -344,6 +352,12 @@ pub mod decoder {
         #[inline]
         pub fn body_length(&self) -> u32 {
             self.get_buf().get_u32_at(self.offset + 48)
+        }
+
+        /// REQUIRED enum
+        #[inline]
+        pub fn needs_same_topic(&self) -> boolean::Boolean {
+            self.get_buf().get_u8_at(self.offset + 52).into()
         }
     }
 } // end decoder

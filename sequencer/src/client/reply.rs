@@ -2,6 +2,7 @@
 
 use crate::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader};
 use engine::{UserName, message};
+use messages::boolean::Boolean;
 use messages::{ReadBuf, reply_codec};
 
 /// The first schema version whose nodes forward replies, and whose recorders look them up.
@@ -26,6 +27,8 @@ pub struct Reply<'a> {
     pub sender: u32,
     /// The owner of that session.
     pub user: UserName,
+    /// True if the venue has reservations, so that this answers only a request on its own topic.
+    pub needs_same_topic: bool,
     /// The `Publish` as it is logged. Empty if forwarding has stopped, or a recorder no longer has the request.
     pub body: &'a [u8],
 }
@@ -40,7 +43,8 @@ impl<'a> Reply<'a> {
     pub fn write(&self, buffer: &mut [u8]) -> usize {
         message!(reply_codec::ReplyEncoder, buffer, |fields| {
             fields.seq(self.seq).time(self.time_ns).reply_to(self.reply_to).recipient(self.recipient);
-            fields.session(self.sender).user(&self.user).body_length(self.body.len() as _)
+            fields.session(self.sender).user(&self.user).body_length(self.body.len() as _);
+            fields.needs_same_topic(if self.needs_same_topic { Boolean::True } else { Boolean::False })
         });
         buffer[REPLY_HEADER_BYTES..self.encoded_bytes()].copy_from_slice(self.body);
         self.encoded_bytes()
@@ -57,6 +61,7 @@ impl<'a> Reply<'a> {
             recipient,
             sender: fields.session(),
             user: fields.user(),
+            needs_same_topic: fields.needs_same_topic() == Boolean::True,
             body: &bytes[body],
         })
     }
@@ -70,7 +75,7 @@ impl<'a> Reply<'a> {
     fn split(bytes: &'a [u8]) -> Option<(reply_codec::ReplyDecoder<'a>, std::ops::Range<usize>)> {
         let start = MESSAGE_HEADER_BYTES + usize::from(MessageHeader::read(bytes)?.block_length);
         let root = ReadBuf::new(bytes.get(..start)?.get(..REPLY_HEADER_BYTES)?);
-        let fields = reply_codec::ReplyDecoder::default().wrap(root, MESSAGE_HEADER_BYTES, 0, 0);
+        let fields = reply_codec::ReplyDecoder::default().wrap(root, MESSAGE_HEADER_BYTES, 0, REPLY_SCHEMA_VERSION);
         let end = start + fields.body_length() as usize;
         (end <= bytes.len()).then_some((fields, start..end))
     }

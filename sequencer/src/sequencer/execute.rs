@@ -92,8 +92,8 @@ fn acknowledged_reply<'a>(frame: &SequencedFrame<'a>, replica: &Replica) -> Opti
         return None;
     };
     let (reply_to, recipient) = Publish::address(body).filter(|(_, recipient)| *recipient != 0)?;
-    let user = replica.sessions().get(sender)?.owner;
-    Some(Reply { seq: frame.seq, time_ns: frame.time_ns, reply_to, recipient, sender, user, body })
+    let (user, needs_same_topic) = (replica.sessions().get(sender)?.owner, replica.services().has_reservations());
+    Some(Reply { seq: frame.seq, time_ns: frame.time_ns, reply_to, recipient, sender, user, needs_same_topic, body })
 }
 
 /// Passes an executed frame to the egress, and returns its session and length.

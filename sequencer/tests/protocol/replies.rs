@@ -196,7 +196,8 @@ fn a_reply_is_forwarded_once_it_is_awaited_and_released() {
         venue.settle();
         let (recipient, sender, time_ns) = (venue.caller.session, venue.service.session, venue.now_ns);
         let body = &reply(2, recipient, b"echo", b"odd");
-        let expected = Reply { seq, time_ns, reply_to: 2, recipient, sender, user: SERVICE_USER, body };
+        let expected =
+            Reply { seq, time_ns, reply_to: 2, recipient, sender, user: SERVICE_USER, body, ..Reply::default() };
         assert_eq!(Vec::from_iter(replies(&venue.read(CALLER))), [expected]);
         assert_eq!(venue.forwarded(SERVICE), []);
     }

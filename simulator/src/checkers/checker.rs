@@ -311,7 +311,7 @@ impl Checker {
             self.report_violation(|| description);
         }
         self.session_log.record(frame, &self.follower);
-        self.committed_log.add_frame(frame, self.follower.events());
+        self.committed_log.add_frame(frame, &self.follower);
         self.check_roles(frame);
         let hash = self.follower.state_hash();
         self.results.push((hash, self.follower.events().len()));

@@ -6,6 +6,7 @@ use messages::publish_codec;
 use sequencer::event_log::selection::Selection;
 use sequencer::log::frame::SequencedFrame;
 use sequencer::log::publish::Publish;
+use sequencer::replica::Replica;
 use std::ops::Range;
 
 /// A message that the venue has acknowledged.
@@ -52,11 +53,14 @@ pub struct CommittedLog {
     messages: Vec<LoggedMessage>,
     /// The last command that has caused an event.
     pub last_event_seq: u64,
+    has_reservations: bool,
 }
 
 impl CommittedLog {
-    /// Adds an executed frame of the next block.
-    pub fn add_frame(&mut self, frame: &SequencedFrame, events: &[Event]) {
+    /// Adds a frame of the next block, which `replica` has just executed.
+    pub fn add_frame(&mut self, frame: &SequencedFrame, replica: &Replica) {
+        let events = replica.events();
+        self.has_reservations = replica.services().has_reservations();
         self.stamps.push(Stamp { epoch: frame.epoch, time_ns: frame.time_ns, events: events.len() as u32 });
         if !events.is_empty() {
             self.last_event_seq = frame.seq;
@@ -132,8 +136,9 @@ impl CommittedLog {
         self.messages_from(seq).first().filter(|message| message.seq == seq)
     }
 
-    /// Returns the first reply to a session's request.
+    /// Returns the first reply to a session's request. While there are reservations, it has the request's topic.
     pub fn first_reply(&self, session: u32, seq: u64) -> Option<&LoggedMessage> {
-        self.messages_from(seq).iter().find(|message| (message.recipient, message.reply_to) == (session, seq))
+        let fits = |topic: &str| !self.has_reservations || self.message(seq).is_some_and(|it| it.topic == topic);
+        self.messages_from(seq).iter().find(|it| (it.recipient, it.reply_to) == (session, seq) && fits(&it.topic))
     }
 }

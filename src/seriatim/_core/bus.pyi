@@ -69,9 +69,15 @@ def omit_messages(selection: Selection, rows: NDArray[Any], commands: bytes) -> 
     """The rows and bus commands, less the messages and acks that neither a subscriber nor a service needs."""
 
 def first_replies(
-    requests: set[tuple[int, int]], rows: NDArray[Any], commands: bytes, attribution: bytes
+    requests: set[tuple[int, int]],
+    topics: dict[int, str] | None,
+    rows: NDArray[Any],
+    commands: bytes,
+    attribution: bytes,
 ) -> dict[tuple[int, int], bytes]:
-    """The padded `Reply` frame of the first reply to each request, which is a seq and a session."""
+    """The padded `Reply` frame of the first reply to each request, which is a seq and a session. With `topics`, a
+    reply counts only on the topic that they list for its request's seq.
+    """
 
 def truncated_reply(reply_to: int, recipient: int) -> bytes:
     """The padded `Reply` frame for a request that the log no longer has."""

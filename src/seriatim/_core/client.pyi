@@ -152,7 +152,7 @@ class Session:
         """Set the API keys that later logons name."""
     def log_on(self) -> Request: ...
     def logged_on(self) -> Request: ...
-    def expect_reply(self) -> Read[MessageFields]:
+    def expect_reply(self, topic: str) -> Read[MessageFields]:
         """Begin to wait for the reply to a message that is sent afterwards."""
     def send(self, rows: NDArray[Any]) -> int | None:
         """Send COMMAND rows and return how many; None while the session is not logged on."""

@@ -124,6 +124,7 @@ class BacktestVenue(Host):
         """The funds that a session may see, and their owners."""
     def orders(self, session: int) -> tuple[bytearray, int]:
         """A session's LIVE_ORDER rows, and the last event that they reflect."""
+    def has_reservations(self) -> bool: ...
     def needs_blocks(self) -> bool: ...
     def feed(self, player: Player, replica: Replica, blocks: Buffer) -> None:
         """Apply the recording's next blocks to the replica, and queue their steps."""

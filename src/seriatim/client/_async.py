@@ -195,7 +195,7 @@ class AsyncClient(BaseClient):
         self._waiters.bind_loop()
         if self._virtual is not None and self._virtual.is_backtest:
             return await self._virtual.reads.reply(self, topic, await self.publish(topic, payload, key=key), timeout_s)
-        with closing(self._session.expect_reply()) as reply:
+        with closing(self._session.expect_reply(topic)) as reply:
             acknowledge_request(reply, await self.call(message, key=key))
             with suppress(TimeoutError):
                 async with asyncio.timeout(timeout_s):

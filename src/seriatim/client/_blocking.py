@@ -192,7 +192,7 @@ class Client(BaseClient):
         message = encode_message(topic, payload)
         if self._virtual is not None and self._virtual.is_backtest:
             return self._virtual.reads.blocking_reply(self, topic, self.publish(topic, payload, key=key), timeout_s)
-        with closing(self._session.expect_reply()) as reply:
+        with closing(self._session.expect_reply(topic)) as reply:
             acknowledge_request(reply, self.call(message, key=key))
             reply.wait(timeout_s)
             return take_reply(reply, topic, timeout_s)

@@ -72,7 +72,7 @@ impl Request {
     pub fn new(start: Start, link: &mut Guard, arguments: &mut Reader) -> Result<Self, Failure> {
         let (timeout_ns, topic) = (arguments.number() as i64, arguments.text());
         let publish = Command::publish(start, topic, arguments)?;
-        Ok(Self { id: link.expect_reply(start.slot)?, publish, topic: topic.into(), timeout_ns, reply: None })
+        Ok(Self { id: link.expect_reply(start.slot, topic)?, publish, topic: topic.into(), timeout_ns, reply: None })
     }
 
     fn try_step(&mut self, link: &mut Guard, now_ns: i64) -> Result<Step, Failure> {

@@ -22,7 +22,7 @@ impl Client {
         key: Option<Key>,
         timeout: Duration,
     ) -> Result<Message<'static>, ReadError> {
-        let (id, timeout_ns) = (self.link.lock()?.expect_reply(self.slot)?, nanoseconds(timeout));
+        let (id, timeout_ns) = (self.link.lock()?.expect_reply(self.slot, topic)?, nanoseconds(timeout));
         let reply = RunningRead { link: self.link.clone(), id };
         let (seq, is_new) = self.publish_once(topic, payload, key)?;
         self.link.lock()?.await_reply(id, seq, is_new, self.link.now_ns());

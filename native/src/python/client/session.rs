@@ -99,10 +99,10 @@ impl Session {
         })
     }
 
-    fn expect_reply(&self) -> PyResult<Read> {
+    fn expect_reply(&self, topic: &str) -> PyResult<Read> {
         let OwnedSlot { handle, slot } = &*self.0;
         let not_sent = |error| Error::Disconnected(format!("{error}. {NOT_SENT}"));
-        Ok(Read::for_reply(handle, handle.with(|link, _| link.expect_reply(*slot).map_err(not_sent))?))
+        Ok(Read::for_reply(handle, handle.with(|link, _| link.expect_reply(*slot, topic).map_err(not_sent))?))
     }
 
     fn logged_on(&self) -> Request {

@@ -64,6 +64,10 @@ impl BacktestVenue {
         self.with(|host| host.orders(session)).map(|(rows, last_event)| (row_bytes(py, &rows), last_event))
     }
 
+    fn has_reservations(&self) -> PyResult<bool> {
+        self.with(|host| host.recorded().services().has_reservations())
+    }
+
     fn needs_blocks(&self) -> PyResult<bool> {
         self.with(|host| host.needs_steps())
     }

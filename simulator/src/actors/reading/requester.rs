@@ -123,7 +123,7 @@ impl Requester {
             let (key, mut body) = (repeated.unwrap_or(random.next_u64() | 1), Vec::new());
             let payload = &key.to_le_bytes();
             encode(TOPIC, payload, text_key(payload).map(|key| (key, 0)), &mut body).expect("the message is valid");
-            let id = link.expect_reply(slot)?;
+            let id = link.expect_reply(slot, TOPIC)?;
             let Some(number) = link.push_body(slot, &body)? else {
                 link.end_read(id);
                 return Ok(());

@@ -114,15 +114,19 @@ impl Query {
 /// Returns the padded frame of the first reply to a request, if the recorder has one.
 fn look_up(lookup: &[u8], journal: Journal, recorders: &mut Recorders, log: &CommittedLog) -> Option<Vec<u8>> {
     let (reply_to, recipient) = (ReadBuf::new(lookup).get_u64_at(0), ReadBuf::new(lookup).get_u32_at(8));
+    let needs_same_topic = recorders.replica(journal.executed, log).services().has_reservations();
+    let fits = |topic: &str| !needs_same_topic || log.message(reply_to).is_some_and(|request| request.topic == topic);
     let (row, sender, body) = (log.block_of(reply_to)..journal.executed).find_map(|index| {
         let record = recorders.record(index, log)?;
         let reply = bus_commands(&record.commands, &record.rows).find(|command| {
-            command.acknowledged_message().is_some_and(|it| (it.reply_to, it.recipient) == (reply_to, recipient))
+            command
+                .acknowledged_message()
+                .is_some_and(|it| (it.reply_to, it.recipient) == (reply_to, recipient) && fits(it.topic))
         })?;
         Some((*reply.row, reply.sender, reply.body.to_vec()))
     })?;
     let (seq, time_ns, user) = (row.seq, row.time_ns, recorders.senders[&sender]);
-    let reply = Reply { seq, time_ns, reply_to, recipient, sender, user, body: &body };
+    let reply = Reply { seq, time_ns, reply_to, recipient, sender, user, needs_same_topic, body: &body };
     let mut frame = vec![0; aligned(reply.encoded_bytes())];
     reply.write(&mut frame);
     Some(frame)
