@@ -115,7 +115,16 @@ SAMPLES: list[Message] = [
     bus.Refused(number=50, expected=44, session=9, reason=bus.RefusalReason.GAP),
     bus.Throttle(order_limit=4_140, reserve_limit=5_164, session=9),
     bus.AwaitReplies(session=9, session_epoch=2),
-    bus.Reply(seq=1_000_001, time=TIME_NS, reply_to=999_999, recipient=9, session=4, user="desk", body_length=31),
+    bus.Reply(
+        seq=1_000_001,
+        time=TIME_NS,
+        reply_to=999_999,
+        recipient=9,
+        session=4,
+        user="desk",
+        body_length=31,
+        needs_same_topic=bus.Boolean.TRUE,
+    ),
     bus.RepliesRequest(correlation_id=99, proof=HASH, user="desk", requests=bytes.fromhex("3f420f000000000009000000")),
     bus.Outcome(cl_ord_id=11, order_id=0, events=1, kind=bus.OutcomeKind.REJECTED, reason=bus.RejectReason.BOOK_FULL),
     bus.Disconnect(session=9, session_epoch=2),
@@ -432,6 +441,24 @@ SAMPLES: list[Message] = [
         tenant=NAME,
     ),
     bus.FundsChunk(bytes_left=3, crc=7),
+    bus.ServiceStarted(logic_version=2, seq=1_000_001, outputs=40, from_seq=7, holder=NAME),
+    bus.ServiceSettled(
+        seq=1_000_001, time=TIME_NS, outputs=40, last_input=999_999, next_timer=2**63 - 1, hands_over=bus.Boolean.TRUE
+    ),
+    bus.ServiceMark(),
+    bus.ServiceState(seq=1_000_001, offset=15_000, bytes_left=3),
+    bus.ServiceFailure(seq=1_000_001, callback=77),
+    bus.ManageService(
+        action=bus.ServiceAction.RENAME,
+        user="desk",
+        name=NAME,
+        new_name="n" * 64,
+        logic_version=2,
+        seq=1_000_001,
+        callback=77,
+    ),
+    bus.GrantTopic(user="desk", topic=NAME, right=bus.TopicRight.REPLY),
+    bus.ServicesRequest(correlation_id=99, proof=HASH, user="desk"),
 ]
 
 

@@ -82,6 +82,8 @@ mod market;
 mod publish;
 #[path = "parts/replies.rs"]
 mod replies;
+#[path = "parts/services.rs"]
+mod services;
 #[path = "parts/sessions.rs"]
 mod sessions;
 
@@ -227,7 +229,7 @@ fn sessions() -> Vec<Vector> {
         }),
         vector!(reply_codec::Reply, ReplyEncoder, ReplyDecoder, {
             seq: 1_000_001, time: TIME_NS, reply_to: 999_999, recipient: 9, session: 4,
-            user: b"desk\0\0\0\0\0\0\0\0\0\0\0\0", body_length: 31,
+            user: b"desk\0\0\0\0\0\0\0\0\0\0\0\0", body_length: 31, needs_same_topic: Boolean::True,
         }),
         replies::REQUEST,
         vector!(outcome_codec::Outcome, OutcomeEncoder, OutcomeDecoder, {
@@ -482,7 +484,8 @@ fn from_hex(text: &str) -> Vec<u8> {
 
 fn main() {
     let bus = [bus_headers(), order_entry(), sessions(), events(), administration(), calendars(), follow_protocol()];
-    let vectors: Vec<Vector> = bus.into_iter().chain([market::market(), cluster::cluster(), funds::funds()]).flatten().collect();
+    let parts = [market::market(), cluster::cluster(), funds::funds(), services::services()];
+    let vectors: Vec<Vector> = bus.into_iter().chain(parts).flatten().collect();
     if std::env::args().nth(1).as_deref() != Some("check") {
         for vector in &vectors {
             let hex: String = (vector.encode)().iter().map(|byte| format!("{byte:02x}")).collect();
