@@ -14,6 +14,7 @@ use messages::sequenced_codec::SequencedDecoder;
 use messages::{ReadBuf, origin_codec, tick_codec};
 use sequencer::limits::BLOCK_HEADER_BYTES;
 use sequencer::log::frame::{MESSAGE_HEADER_BYTES, aligned, sequenced_length};
+use sequencer::log::publish::Publish;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The SBE header of a message, as a little-endian integer.
@@ -151,6 +152,9 @@ impl Dump {
     fn write_command(&mut self, command: &[u8]) -> Option<()> {
         let (json, layout_of) = (&mut self.json, |message| self.layouts.get(&header(message)?));
         let body = layout_of(command).filter(|layout| layout.name == "Command")?.write(command, json.raw("{"))?;
+        if Publish::read(body).is_some_and(|message| message.is_probe() && !message.payload.is_empty()) {
+            return None; // the caller decodes its service record
+        }
         let layout = layout_of(body)?;
         let trailer = layout.write(body, json.raw(", \"message\": \"").raw(&layout.name).raw("\", \"fields\": {"))?;
         json.raw("}");

@@ -15,10 +15,11 @@ from seriatim.dataset.sql import run_query
 from seriatim.engine import NewOrder, Side, command_body
 from seriatim.recorder.follow.commands import Commands
 from seriatim.recorder.ledger import LedgerReplica
-from seriatim.schemas import Publish, Roles
+from seriatim.schemas import Publish, Roles, ServiceFailure, ServiceMark, ServiceState
 from seriatim.tools.journal.decode import CommandDecoder
 from tests.command_line import output_of
 from tests.dataset.written_venue import INSTRUMENTS, WrittenVenue
+from tests.reservations import reserving
 from tests.tools.journal.test_dump import lines_by_python
 
 SERVICE, TRADER, FIRST_SEQ = 1, 2, 5
@@ -124,7 +125,27 @@ def test_no_message_turns_its_sender_into_a_fix_session(tmp_path: Path):
 
 def test_a_diff_compares_topics_and_payloads_but_not_keys_or_probes(tmp_path: Path):
     journal = open_journal(write(tmp_path / "a", [message("t", b"1")]))
-    assert not journal.diff(write(tmp_path / "same", [PROBE, message("t", b"1", "key")]))
+    assert not journal.diff(write(tmp_path / "same", [PROBE, reserving("t"), message("t", b"1", "key")]))
     for topic, payload in (("t", b"2"), ("u", b"1")):
         other = journal.diff(write(tmp_path / topic, [message(topic, payload, "key")])).first.b.command.message
         assert (other.topic, other.payload) == (topic, payload)
+
+
+def test_service_records_are_decoded_in_a_dump_and_are_no_messages(tmp_path: Path):
+    payloads = (
+        ServiceMark().encode(),
+        ServiceState(seq=5, offset=0, bytes_left=0).encode() + BINARY,
+        ServiceFailure(seq=5, callback=1).encode() + b"KeyError\x1b",
+        b"odd",
+    )
+    folder = write(tmp_path, [reserving("a", "b"), *map(bus.encode_probe, payloads)])
+    dump = "journal", "dump", str(folder), "--from-seq", str(FIRST_SEQ), "--count", "5"
+    started, mark, state, failure, odd = (json.loads(line)["body"] for line in output_of(*dump, "--json").splitlines())
+    assert started["record"]["fields"]["reserved"] == ["a", "b"]
+    assert mark["record"] == {"message": "ServiceMark", "fields": {}}
+    assert state["record"]["fields"] == {"seq": 5, "offset": 0, "bytes_left": 0, "part_bytes": len(BINARY)}
+    assert failure["record"]["fields"]["error"] == "KeyError\x1b"
+    assert (state["fields"]["payload"], odd["fields"]["payload"], "record" in odd) == (None, b"odd".hex(), False)
+    assert "record={ServiceState seq=5 offset=0 bytes_left=0 part_bytes=256}" in (text := output_of(*dump))
+    assert "\x1b" not in text
+    assert not open_journal(folder).messages.to_arrow().num_rows

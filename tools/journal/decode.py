@@ -28,7 +28,8 @@ class CommandDecoder:
 
     def command(self, frame: bytes) -> dict[str, Any]:
         """The fields of `Command`, the body's name as `message`, its values as `fields` and, if a gateway added one,
-        `origin`. An undecodable frame gives `error` and its bytes in hexadecimal, so that a dump can continue.
+        `origin`. A probe's service record is `record`, in place of its payload. An undecodable frame gives `error` and
+        its bytes in hexadecimal, so that a dump can continue.
         """
         decoded: dict[str, Any] = {}
         rest = frame
@@ -45,7 +46,25 @@ class CommandDecoder:
         if origin:
             with suppress(CodecError):
                 decoded["origin"] = self.message(origin).as_json()
+        fields = decoded["fields"]
+        if decoded["message"] == "Publish" and not fields["topic"] and fields["payload"]:
+            with suppress(CodecError):
+                decoded["record"] = self._service_record(bytes.fromhex(fields["payload"]))
+                fields["payload"] = None
         return decoded
+
+    def _service_record(self, payload: bytes) -> dict[str, Any]:
+        record = self.message(payload)
+        name, fields, rest = type(record).__qualname__, record.as_json(), payload[record.encoded_length :]
+        if name == "ServiceStarted":
+            fields["reserved"] = [topic for topic in rest.decode(errors="replace").split("\0") if topic]
+        elif name == "ServiceFailure":
+            fields["error"] = rest.decode(errors="replace")
+        elif name == "ServiceState":
+            fields["part_bytes"] = len(rest)
+        elif name not in ("ServiceSettled", "ServiceMark", "ManageService"):
+            raise CodecError("not a service record", message=name)
+        return {"message": name, "fields": fields}
 
     def message(self, data: bytes) -> Message:
         """The message at the start of the bytes, in the oldest schema that covers its version, or else the newest."""

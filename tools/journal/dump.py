@@ -61,6 +61,7 @@ def dump_command(
     Fields are decoded with the schema stored in the journal, so any version can be read. An order from a gateway also
     has its client_order_id as text. The payload of a Publish is in hexadecimal, or without --json in quotes if it is
     printable text. Rejected and repeated ones are included; `seriatim subscribe` prints only those that were delivered.
+    A Publish without a topic may carry a service's record, which is decoded. Of a snapshot, only the size is shown.
 
     At a damaged or missing block, the dump ends with exit code 1 and names the --from-seq that continues after it.
     Without --salvage, it also exits with 1 if a journal file outside the requested range is missing or cut short.

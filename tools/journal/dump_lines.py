@@ -17,7 +17,7 @@ from seriatim.tools.output.labels import printable, utc
 LINE_HEADER = f"{'seq':>10}  {'time, UTC':<29}  message  [block and frame]"
 BARE_KEYS = ("message", "fields")
 """Parts of a decoded message that are printed without their names."""
-MESSAGE_KEYS = (*BARE_KEYS, "origin", "client_order_id", "orig_client_order_id", "error", "bytes")
+MESSAGE_KEYS = (*BARE_KEYS, "origin", "record", "client_order_id", "orig_client_order_id", "error", "bytes")
 """Keys of a decoded command that describe the message. The others describe the frame and are printed last."""
 LAYOUTS_MAX = 1024
 """Limit on native layouts, one per distinct SBE header. Beyond it, messages with new headers are decoded in Python."""
