@@ -52,7 +52,7 @@ from tests.command_line import output_of
 from tests.dataset.imported import AAPL, DATA, ROOT, import_file, needs_data
 from tests.dataset.written_venue import START_NS, WrittenVenue, write_random_venue
 from tests.recorder.recorder_help import remove_segments
-from tests.reservations import reserving
+from tests.recorder.service_records import reserving
 
 OAK, ELM = Instrument(7, "OAK", Decimal(1), Decimal(1)), Instrument(9, "ELM", Decimal(1), Decimal(1))
 IOC: dict[str, Any] = {"time_in_force": TimeInForce.IMMEDIATE_OR_CANCEL}

@@ -19,7 +19,7 @@ from seriatim.schemas import Publish, Roles, ServiceFailure, ServiceMark, Servic
 from seriatim.tools.journal.decode import CommandDecoder
 from tests.command_line import output_of
 from tests.dataset.written_venue import INSTRUMENTS, WrittenVenue
-from tests.reservations import reserving
+from tests.recorder.service_records import reserving
 from tests.tools.journal.test_dump import lines_by_python
 
 SERVICE, TRADER, FIRST_SEQ = 1, 2, 5

@@ -24,6 +24,12 @@ def start(client: Client, from_seq: int = 1, holder: str = "host 7") -> int:
     return send(client, started.encode())
 
 
+def reserving(*topics: str) -> bytes:
+    """A probe that starts a service without outputs. It replaces the service's earlier reservations."""
+    record = ServiceStarted(logic_version=1, seq=0, outputs=0, from_seq=1, holder="host 1")
+    return encode_probe(record.encode() + "".join(f"{topic}\0" for topic in topics).encode())
+
+
 def settle(client: Client, seq: int) -> int:
     fields = {"time": 0, "outputs": 0, "last_input": 0, "next_timer": 0, "hands_over": Boolean.FALSE}
     return send(client, ServiceSettled(seq=seq, **fields).encode())

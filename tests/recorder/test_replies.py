@@ -20,7 +20,7 @@ from seriatim.recorder.event_log import Record
 from seriatim.schemas import FollowContent, FollowEnd, Roles
 from tests.dataset.written_venue import OPERATOR
 from tests.recorder.raw_recorder import Peer, ServedVenue, following, reflecting, selecting, template_of
-from tests.reservations import reserving
+from tests.recorder.service_records import reserving
 
 pytestmark = pytest.mark.system
 

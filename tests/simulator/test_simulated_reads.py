@@ -12,7 +12,7 @@ from seriatim.engine import Instrument, NewOrder, Side
 from seriatim.errors import Disconnected, LogRewound, NoAnswer, NoRecorder
 from seriatim.services import Service
 from seriatim.simulator import SimulatedVenue
-from tests.reservations import reserving
+from tests.recorder.service_records import reserving
 
 TERMS = Instrument(1, "OAK", Decimal(1), Decimal(1))
 CALM = pytest.mark.seriatim(nodes=3, seeds=2, faults=())
