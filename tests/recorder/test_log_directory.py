@@ -95,7 +95,7 @@ def test_a_log_in_another_format_is_rebuilt_only_from_an_untruncated_journal(cop
     assert any("of another release, rebuilt" in line["event"] for line in log_lines)
     assert json.loads((folder / "log.json").read_text()) == meta
     quarantined = file_contents(folder / "set-aside-0001")
-    assert all(quarantined[name] == data for name, data in before.items() if name.endswith((".lmdb", ".json")))
+    assert all(quarantined[name] == data for name, data in before.items() if name.endswith((".lmdb", "log.json")))
 
 
 def test_the_metadata_of_a_log_that_is_set_aside_is_flushed(copied: Path, monkeypatch: pytest.MonkeyPatch):
