@@ -60,4 +60,4 @@ class ServiceFile:
 
 
 def _lasting(table: ServiceTable) -> list[ServiceEntry]:
-    return [entry._replace(settled_seq=0, outputs=0, holder="", is_logged_on=False) for entry in table.entries]
+    return [entry._replace(settled_seq=0, outputs=0, holder="") for entry in table.entries]

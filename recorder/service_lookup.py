@@ -23,7 +23,7 @@ SCHEMA_VERSION_MIN = 8
 def local_table(event_log: Path) -> ServiceTable:
     """The table that the recorder keeps in this directory; empty if there is no valid one.
 
-    Its `settled_seq`, `outputs`, `holder` and `is_logged_on` may be old, and it may be one commit ahead of the log.
+    Its `settled_seq`, `outputs` and `holder` may be old, and it may be one commit ahead of the log.
     """
     try:
         return ServiceTable.decode((event_log / SERVICES_NAME).read_bytes())

@@ -6,6 +6,8 @@ from typing import Any, NamedTuple
 
 Callback = tuple[int, int]
 """One call of a callback: the seq of its input, and a digest that tells the calls for that seq apart."""
+DENIED_OUTPUT = 1 << 49
+"""The digest of a failure that is not a callback's: the service's user may not send an output. It cannot be skipped."""
 
 
 class ServiceEntry(NamedTuple):
@@ -21,7 +23,6 @@ class ServiceEntry(NamedTuple):
     is_listed: bool = False
     """False if the log has only its session, as after a copy of release 0.4.0."""
     is_retired: bool = False
-    is_logged_on: bool = False
     holder: str = ""
     """The host and process of the copy that is logged on, once that has logged its start."""
     version: int = 0
@@ -39,7 +40,14 @@ class ServiceEntry(NamedTuple):
     failure: tuple[Callback, str] | None = None
     """The callback before which it has stopped, and the error."""
     skips: tuple[Callback, ...] = ()
+    stops: tuple[int, ...] = ()
+    """The seqs of its snapshots that no mark has caused."""
     reserved: tuple[str, ...] = ()
+
+    @property
+    def takeover_seq(self) -> int:
+        """The seq after which its version has taken over from another; 0 for a first version."""
+        return self.version_seq if self.version > 1 else 0
 
     @property
     def needed_seq(self) -> int | None:
@@ -52,6 +60,8 @@ class ServiceTable(NamedTuple):
 
     seq: int = 0
     entries: tuple[ServiceEntry, ...] = ()
+    is_partial: bool = False
+    """True if it omits another user's service that has outputs."""
 
     @classmethod
     def of(cls, seq: int, entries: Iterable[Mapping[str, Any]]) -> "ServiceTable":
@@ -67,14 +77,15 @@ class ServiceTable(NamedTuple):
 
     def encode(self) -> bytes:
         """The table as JSON."""
-        return json.dumps({"seq": self.seq, "services": [entry._asdict() for entry in self.entries]}).encode()
+        services = [entry._asdict() for entry in self.entries]
+        return json.dumps({"seq": self.seq, "services": services, "is_partial": self.is_partial}).encode()
 
     @classmethod
     def decode(cls, data: bytes) -> "ServiceTable":
         """Reverse `encode`. Raises ValueError."""
         try:
             content = json.loads(data)
-            return cls.of(content["seq"], content["services"])
+            return cls.of(content["seq"], content["services"])._replace(is_partial=content["is_partial"])
         except (TypeError, KeyError, AttributeError) as error:
             raise ValueError(f"not a table of services: {error!r}") from None
 
@@ -82,7 +93,8 @@ class ServiceTable(NamedTuple):
 def _entry(fields: Mapping[str, Any]) -> ServiceEntry:
     entry = ServiceEntry(**{name: value for name, value in fields.items() if name in ServiceEntry._fields})
     failure = entry.failure and (_callback(entry.failure[0]), entry.failure[1])
-    return entry._replace(failure=failure, skips=tuple(map(_callback, entry.skips)), reserved=tuple(entry.reserved))
+    skips = tuple(map(_callback, entry.skips))
+    return entry._replace(failure=failure, skips=skips, stops=tuple(entry.stops), reserved=tuple(entry.reserved))
 
 
 def _callback(pair: Iterable[int]) -> Callback:

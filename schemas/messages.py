@@ -516,10 +516,10 @@ class RejectReason(IntEnum):
     # the service's user lacks a role or a right for this output, or another service has reserved the reply; the
     # service sends it again
     OUTPUT_NOT_ALLOWED = 96
-    TOPIC_RESERVED = 97  # a service has reserved the replies on this topic
+    # a service has reserved the replies on this topic, or the recipient is a service that has not used it
+    TOPIC_RESERVED = 97
     SERVICE_CONFLICT = 98  # the request does not fit the service's present state; see `seriatim service list`
-    # the user has 256 services that are not retired, or the service reserves more than 256 topics
-    TOO_MANY_SERVICES = 99
+    TOO_MANY_SERVICES = 99  # the user has 1,024 services, or the service reserves more than 256 topics
 
 
 class Liquidity(IntEnum):
@@ -3745,22 +3745,34 @@ class ServiceStarted(Message, schema=SCHEMA, template_id=200, block_length=92):
         self._build(logic_version, seq, outputs, from_seq, holder)
 
 
-class ServiceSettled(Message, schema=SCHEMA, template_id=201, block_length=41):
+class ServiceSettled(Message, schema=SCHEMA, template_id=201, block_length=43):
     """The log has all outputs for the inputs up to a seq."""
 
     __slots__ = ()
 
     seq = Field(UINT64, at=0, id=10005)  # Position of a frame in the log, from 1.
-    time = Field(INT64, at=8, id=60)  # the timers up to this time had fired
+    time = Field(INT64, at=8, id=60)  # of that seq
     outputs = Field(UINT64, at=16, id=10801)  # the number of those outputs
     last_input = Field(UINT64, at=24, id=10804)  # the state has not changed after this seq
     next_timer = Field(INT64, at=32, id=10805)  # the earliest deadline, or else the highest value
     hands_over = Field(Enumeration(Boolean, UINT8), at=40, id=10806)  # the holder executes no later input
+    has_snapshots = Field(Enumeration(Boolean, UINT8), at=41, id=10813)  # a new version needs a snapshot of this one
+    # it has rebuilt a set, so a copy of an earlier release would differ
+    has_sets = Field(Enumeration(Boolean, UINT8), at=42, id=10814)
 
     def __init__(
-        self, *, seq: int, time: int, outputs: int, last_input: int, next_timer: int, hands_over: Boolean
+        self,
+        *,
+        seq: int,
+        time: int,
+        outputs: int,
+        last_input: int,
+        next_timer: int,
+        hands_over: Boolean,
+        has_snapshots: Boolean,
+        has_sets: Boolean,
     ) -> None:
-        self._build(seq, time, outputs, last_input, next_timer, hands_over)
+        self._build(seq, time, outputs, last_input, next_timer, hands_over, has_snapshots, has_sets)
 
 
 class ServiceMark(Message, schema=SCHEMA, template_id=202, block_length=0):
@@ -3773,16 +3785,16 @@ class ServiceMark(Message, schema=SCHEMA, template_id=202, block_length=0):
 
 
 class ServiceState(Message, schema=SCHEMA, template_id=203, block_length=24):
-    """Header of a part of a service's compressed snapshot."""
+    """Header of a part of a service's snapshot."""
 
     __slots__ = ()
 
     seq = Field(UINT64, at=0, id=10005)  # of the snapshot
-    offset = Field(UINT64, at=8, id=10807)  # bytes in earlier parts
+    bytes_before = Field(UINT64, at=8, id=10807)  # bytes in earlier parts
     bytes_left = Field(UINT64, at=16, id=10139)  # in later parts
 
-    def __init__(self, *, seq: int, offset: int, bytes_left: int) -> None:
-        self._build(seq, offset, bytes_left)
+    def __init__(self, *, seq: int, bytes_before: int, bytes_left: int) -> None:
+        self._build(seq, bytes_before, bytes_left)
 
 
 class ServiceFailure(Message, schema=SCHEMA, template_id=204, block_length=16):

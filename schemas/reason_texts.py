@@ -90,7 +90,7 @@ REJECT_TEXTS = {
     RejectReason.VALUE_BELOW_MINIMUM: "price times the quantity or the display quantity is below the instrument's minimum order value",
     RejectReason.TOO_MANY_ACCOUNTS: "no account number is available for a new name of this owner; use an existing account",
     RejectReason.OUTPUT_NOT_ALLOWED: "the service's user lacks a role or a right for this output, or another service has reserved the reply; the service sends it again",
-    RejectReason.TOPIC_RESERVED: "a service has reserved the replies on this topic",
+    RejectReason.TOPIC_RESERVED: "a service has reserved the replies on this topic, or the recipient is a service that has not used it",
     RejectReason.SERVICE_CONFLICT: "the request does not fit the service's present state; see `seriatim service list`",
-    RejectReason.TOO_MANY_SERVICES: "the user has 256 services that are not retired, or the service reserves more than 256 topics",
+    RejectReason.TOO_MANY_SERVICES: "the user has 1,024 services, or the service reserves more than 256 topics",
 }

@@ -151,16 +151,18 @@
     </sbe:message>
     <sbe:message name="ServiceSettled" id="201" sinceVersion="8" description="The log has all outputs for the inputs up to a seq.">
         <field name="seq" id="10005" type="SequenceNumber"/>
-        <field name="time" id="60" type="TimeNs" description="the timers up to this time had fired"/>
+        <field name="time" id="60" type="TimeNs" description="of that seq"/>
         <field name="outputs" id="10801" type="uint64" description="the number of those outputs"/>
         <field name="lastInput" id="10804" type="SequenceNumber" description="the state has not changed after this seq"/>
         <field name="nextTimer" id="10805" type="TimeNs" description="the earliest deadline, or else the highest value"/>
         <field name="handsOver" id="10806" type="Boolean" description="the holder executes no later input"/>
+        <field name="hasSnapshots" id="10813" type="Boolean" description="a new version needs a snapshot of this one"/>
+        <field name="hasSets" id="10814" type="Boolean" description="it has rebuilt a set, so a copy of an earlier release would differ"/>
     </sbe:message>
     <sbe:message name="ServiceMark" id="202" sinceVersion="8" description="Every copy of the service takes a snapshot after this command."/>
-    <sbe:message name="ServiceState" id="203" sinceVersion="8" description="Header of a part of a service's compressed snapshot.">
+    <sbe:message name="ServiceState" id="203" sinceVersion="8" description="Header of a part of a service's snapshot.">
         <field name="seq" id="10005" type="SequenceNumber" description="of the snapshot"/>
-        <field name="offset" id="10807" type="uint64" description="bytes in earlier parts"/>
+        <field name="bytesBefore" id="10807" type="uint64" description="bytes in earlier parts"/>
         <field name="bytesLeft" id="10139" type="uint64" description="in later parts"/>
     </sbe:message>
     <sbe:message name="ServiceFailure" id="204" sinceVersion="8" description="The holder stops before an input that raises. The error's text follows.">

@@ -275,9 +275,9 @@
         <validValue name="ValueBelowMinimum" description="price times the quantity or the display quantity is below the instrument's minimum order value">91</validValue>
         <validValue name="TooManyAccounts" description="no account number is available for a new name of this owner; use an existing account">95</validValue>
         <validValue name="OutputNotAllowed" description="the service's user lacks a role or a right for this output, or another service has reserved the reply; the service sends it again">96</validValue>
-        <validValue name="TopicReserved" description="a service has reserved the replies on this topic">97</validValue>
+        <validValue name="TopicReserved" description="a service has reserved the replies on this topic, or the recipient is a service that has not used it">97</validValue>
         <validValue name="ServiceConflict" description="the request does not fit the service's present state; see `seriatim service list`">98</validValue>
-        <validValue name="TooManyServices" description="the user has 256 services that are not retired, or the service reserves more than 256 topics">99</validValue>
+        <validValue name="TooManyServices" description="the user has 1,024 services, or the service reserves more than 256 topics">99</validValue>
     </enum>
     <type name="OptionalRejectReason" primitiveType="uint8" presence="optional" description="A RejectReason; null unless rejected."/>
     <enum name="CancelReason" encodingType="uint8" description="Reason for which all or part of an order was cancelled.">

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 import click
 
-from seriatim._core.bus import SERVICES_LOGIC_VERSION, encode_probe
+from seriatim._core.bus import SERVICES_LOGIC_VERSION
 from seriatim.auth.users import check_user_name
 from seriatim.client._admin import rejection_of
 from seriatim.client._operator_session import operator_client
@@ -15,9 +15,10 @@ from seriatim.config import ClientConfig
 from seriatim.engine.reasons import reject_text
 from seriatim.errors import CommandRejected, ConfigError, NoAnswer, OutcomeUnknown
 from seriatim.recorder.service_lookup import query_table
-from seriatim.recorder.service_table import ServiceEntry, ServiceTable
+from seriatim.recorder.service_table import DENIED_OUTPUT, ServiceEntry, ServiceTable
 from seriatim.schemas import ManageService, RejectReason, ServiceAction
-from seriatim.services._machine import check_name
+from seriatim.services._executor import check_name
+from seriatim.services._records import encode_record
 from seriatim.tools.admin.execution import Action, sends_command
 from seriatim.tools.options.param_types import Integer
 from seriatim.tools.options.shared import option
@@ -29,7 +30,7 @@ from seriatim.tools.service_listing import describe_services, print_services
 RESTART = "Start its stopped copies again; `seriatim up` does so by itself, or at once on a reload."
 ADVICE: dict[int, str] = {
     RejectReason.NOT_ALLOWED: "this needs the role `administer`; use the operator's key, or that of such a user",
-    RejectReason.TOO_MANY_SERVICES: "its user has too many services; retire one first",
+    RejectReason.TOO_MANY_SERVICES: "its user has too many services; use another user",
     RejectReason.SERVICE_CONFLICT: "the service has just changed; check `seriatim service list`, and repeat this",
 }
 
@@ -58,7 +59,7 @@ class Change(NamedTuple):
         record = ManageService(
             action=self.action, user=self.entry.user, logic_version=0, seq=seq, callback=callback, **names
         )
-        return encode_probe(record.encode())
+        return encode_record(record)
 
 
 @click.group("service")
@@ -110,6 +111,8 @@ def skip_command(name: str, seq: int, owner: str | None) -> Action:
     def plan(table: ServiceTable) -> Change:
         entry = _existing(table, name, owner)
         text = f"{name} skips the input at seq {seq}. {RESTART}"
+        if entry.failure and entry.failure[0] == (seq, DENIED_OUTPUT):
+            raise ConfigError(f"only an input that raises can be skipped: {printable(entry.failure[1])}")
         if entry.failure and entry.failure[0][0] == seq:
             return Change(ServiceAction.SKIP, entry, text, callback=entry.failure[0])
         if any(skipped == seq for skipped, _ in entry.skips):
@@ -154,7 +157,9 @@ def admit_command(name: str, owner: str | None) -> Action:
     """
 
     def plan(table: ServiceTable) -> Change:
-        entry = _find(table, name, owner) or ServiceEntry(name, owner or "")
+        if (entry := _find(table, name, owner)) is None and owner is None and any(it.user for it in table.entries):
+            raise ConfigError(f"{name} has never run, so name its user with --of; for the operator, use --of ''")
+        entry = entry or ServiceEntry(name, owner or "")
         return Change(ServiceAction.ADMIT, entry, f"{name} of {entry.user or 'the operator'} may run. {RESTART}")
 
     return _action(plan, owner, name)

@@ -16,7 +16,7 @@ from seriatim.tools.output.labels import printable
 from seriatim.tools.output.tables import plain_table, print_line, print_unfolded
 
 POLL_S = 0.02
-COLUMNS = "name", "user", "version", "since seq", "state", "holder", "lag", "state seq"
+COLUMNS = "name", "user", "version", "since seq", "state", "holder", "lag", "state seq", "reserves"
 
 
 def describe_services(table: ServiceTable, config: ClientConfig) -> list[dict[str, Any]]:
@@ -38,7 +38,11 @@ def _describe(entry: ServiceEntry, lag_ns: int | None) -> dict[str, Any]:
         "holder": entry.holder or None,
         "lag_ns": lag_ns,
         "settled_seq": entry.settled_seq,
+        "start_seq": entry.start_seq or None,
+        "outputs": entry.outputs,
         "state_seq": entry.state_seq or None,
+        "state_bytes": entry.state_bytes,
+        "reserved": list(entry.reserved),
     }
 
 
@@ -111,5 +115,6 @@ def _cells(service: dict[str, Any]) -> list[str]:
         service["holder"],
         ("unknown" if lag_ns is None else f"{lag_ns / 1e9:.3f} s" if lag_ns else "0") if has_lag else None,
         service["state_seq"],
+        ", ".join(service["reserved"]) or None,
     )
     return ["-" if cell is None else str(cell) for cell in cells]

@@ -6,7 +6,7 @@ from seriatim.recorder.service_table import ServiceTable
 from seriatim.schemas import FundsChunk, Roles
 from seriatim.sequencer.replica import Replica
 
-SEES_ALL = Roles.ADMINISTER | Roles.OBSERVE
+SERVICE_READERS = Roles.ADMINISTER | Roles.OBSERVE
 
 
 class ServicesSource(Response):
@@ -27,6 +27,8 @@ class ServicesSource(Response):
         if (wait := self._barrier.pending()) is not None:
             return self._suspend(wait)
         self._is_sent = True
-        seq, entries = self._replica.release().services()
-        visible = (entry for entry in entries if self._roles & SEES_ALL or entry["user"] == self._user)
-        return chunk_bytes(ServiceTable.of(seq, visible).encode(), rows_max, FundsChunk)
+        table = ServiceTable.of(*self._replica.release().services())
+        if not self._roles & SERVICE_READERS:
+            is_partial = any(entry.outputs and entry.user != self._user for entry in table.entries)
+            table = ServiceTable(table.seq, tuple(it for it in table.entries if it.user == self._user), is_partial)
+        return chunk_bytes(table.encode(), rows_max, FundsChunk)

@@ -6,11 +6,11 @@ use engine::UserName;
 use engine::rows::EventRow;
 use messages::{administered_codec, publish_codec};
 use sequencer::event_log::selection::Selection;
-use sequencer::event_log::session_commands::bus_commands;
+use sequencer::event_log::session_commands::{append_blank_probe, bus_commands};
 use sequencer::log::publish::Publish;
 use sequencer::log::service_record::ServiceRecord;
 use sequencer::replica::Replica;
-use sequencer::session::names::SERVICE_PREFIX;
+use sequencer::session::names::{SERVICE_PREFIX, is_service};
 
 /// Bus commands, without the commands of gateways. The buffers are reused.
 #[derive(Default)]
@@ -79,6 +79,11 @@ impl Excerpt {
         let position = |row: &EventRow| (row.seq, row.index);
         if rows.last().map(position) != self.rows.last().map(position) {
             self.rows.extend(rows.last().map(blank));
+            // A service settles any event but a probe. Two would otherwise settle each other's records for ever.
+            let messages = bus_commands(commands, rows).filter_map(|command| command.acknowledged_message());
+            if messages.filter(Publish::is_probe).count() == rows.len() {
+                append_blank_probe(rows[rows.len() - 1].seq, &mut self.commands);
+            }
         }
         self.attribute(attribution);
     }
@@ -134,7 +139,7 @@ impl Excerpt {
 /// Returns true if a session is that of one of a user's services.
 pub fn is_service_of(replica: &Replica, user: &UserName, session: u32) -> bool {
     let name = replica.sessions().get(session).filter(|it| it.owner == *user).and_then(|it| it.name.as_deref());
-    name.is_some_and(|name| name.starts_with(SERVICE_PREFIX.as_bytes()))
+    is_service(name)
 }
 
 /// Returns the first event of a command, without what it says about the orders of other sessions than its sender.

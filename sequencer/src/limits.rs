@@ -166,14 +166,17 @@ pub fn reply_backlog_bytes_max(backlog_bytes: usize) -> usize {
     REPLY_BACKLOG_BYTES_MAX.min(backlog_bytes / 2)
 }
 
-/// Maximum services of one user that are not retired. Every snapshot holds them, and each may hold history back.
-pub const SERVICES_PER_USER_MAX: usize = 256;
+/// Maximum services of one user, retired ones included. Every snapshot holds them.
+pub const SERVICES_PER_USER_MAX: usize = 1_024;
+
+/// Maximum topics that the log remembers of a service's messages. Beyond it, a reply on any topic reaches the service.
+pub const USED_TOPICS_MAX: usize = 1_024;
 
 /// Maximum topics whose replies one service reserves.
 pub const RESERVED_TOPICS_MAX: usize = 256;
 
-/// Maximum skipped inputs that the log remembers for a service. Only a replay from before the oldest would need more.
-pub const SKIPPED_INPUTS_MAX: usize = 1_024;
+/// Maximum skipped inputs, and stops, that the table has for a service. A replay finds older ones in the log.
+pub const SERVICE_HISTORY_MAX: usize = 1_024;
 
 /// Characters that are kept of the error at which a service has stopped.
 pub const FAILURE_CHARS_MAX: usize = 512;

@@ -134,7 +134,7 @@ def test_a_diff_compares_topics_and_payloads_but_not_keys_or_probes(tmp_path: Pa
 def test_service_records_are_decoded_in_a_dump_and_are_no_messages(tmp_path: Path):
     payloads = (
         ServiceMark().encode(),
-        ServiceState(seq=5, offset=0, bytes_left=0).encode() + BINARY,
+        ServiceState(seq=5, bytes_before=0, bytes_left=0).encode() + BINARY,
         ServiceFailure(seq=5, callback=1).encode() + b"KeyError\x1b",
         b"odd",
     )
@@ -143,9 +143,9 @@ def test_service_records_are_decoded_in_a_dump_and_are_no_messages(tmp_path: Pat
     started, mark, state, failure, odd = (json.loads(line)["body"] for line in output_of(*dump, "--json").splitlines())
     assert started["record"]["fields"]["reserved"] == ["a", "b"]
     assert mark["record"] == {"message": "ServiceMark", "fields": {}}
-    assert state["record"]["fields"] == {"seq": 5, "offset": 0, "bytes_left": 0, "part_bytes": len(BINARY)}
+    assert state["record"]["fields"] == {"seq": 5, "bytes_before": 0, "bytes_left": 0, "part_bytes": len(BINARY)}
     assert failure["record"]["fields"]["error"] == "KeyError\x1b"
     assert (state["fields"]["payload"], odd["fields"]["payload"], "record" in odd) == (None, b"odd".hex(), False)
-    assert "record={ServiceState seq=5 offset=0 bytes_left=0 part_bytes=256}" in (text := output_of(*dump))
+    assert "record={ServiceState seq=5 bytes_before=0 bytes_left=0 part_bytes=256}" in (text := output_of(*dump))
     assert "\x1b" not in text
     assert not open_journal(folder).messages.to_arrow().num_rows

@@ -20,7 +20,8 @@ key is `KEY`.
   with a snapshot.
 - `funds`: version 8, see `funds.py`; with a snapshot of balances and transfers.
 - `customers`: version 8, then 9, see `customers.py`; with a snapshot of customers, credentials and account names.
-- `keys`: version 8, then 9, see `keys.py`; with a snapshot of both kinds of idempotency keys, and of expired sessions.
+- `keys`: version 8, then 9, see `keys.py`; with a snapshot of both kinds of idempotency keys, of expired sessions,
+  of a service and of rights per topic.
 """
 
 import io
@@ -476,10 +477,12 @@ def write_keys(venue: SupervisedNode) -> int:
         keys.let_sessions_expire(config(venue))
     venue.stop()
     venue.command += ["--idempotency-keys", "1000", "--idempotency-key-life", "3600"]
+    venue.command += ["--users", str(keys.write_users(venue.journal.parent))]
     restart_with_newest_logic(venue)
     with Client(config(venue), name="operator") as operator:
         keys.use_keys(operator, 11, 200)
         keys.let_sessions_expire(config(venue))
+        keys.record_service(config(venue))
         snapshot_seq = operator.publish("news", bytes(8_000))  # a packed block, however the keys were batched
         keys.limit_messages(operator)
         keys.let_sessions_expire(config(venue))

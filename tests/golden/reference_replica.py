@@ -25,6 +25,7 @@ from seriatim.schemas import (
     CloseSession,
     Command,
     Durability,
+    GrantTopic,
     ListUser,
     Logoff,
     MessageHeader,
@@ -111,7 +112,7 @@ class ReferenceReplica:
         return self.engine.execute_bytes(session, body)
 
     def _message_response(self, session: int, body: bytes) -> Event:
-        if not is_valid_message(body):
+        if not is_valid_message(body, has_records=self._logic_version >= 9):
             return Rejected(0, session, Publish.TEMPLATE_ID, RejectReason.MALFORMED)
         is_probe = not Publish.wrap(split_origin(body)[0]).topic
         if is_probe or (reason := self.engine.admit_message(session)) is None:
@@ -144,7 +145,7 @@ class ReferenceReplica:
 
     def _sequencer_frame(self, template: int, body: bytes) -> list[Event]:
         """Execute a frame that the sequencer generated."""
-        if template in (Tick.TEMPLATE_ID, ChangeSetting.TEMPLATE_ID):
+        if template in (Tick.TEMPLATE_ID, ChangeSetting.TEMPLATE_ID, GrantTopic.TEMPLATE_ID):
             return self.engine.tick() if template == Tick.TEMPLATE_ID else []
         if template == OpenSession.TEMPLATE_ID:
             return self._opened(OpenSession.wrap(body))
@@ -208,11 +209,11 @@ def split_origin(body: bytes) -> tuple[bytes, Origin | None]:
     return body[:end] + body[end + origin.encoded_length :], origin
 
 
-def is_valid_message(body: bytes) -> bool:
-    """True for a Publish that docs/reference/protocol.md allows."""
+def is_valid_message(body: bytes, *, has_records: bool = False) -> bool:
+    """True for a Publish that docs/reference/protocol.md allows. Service records are taken to be acceptable."""
     message = Publish.wrap(split_origin(body)[0])
     if not message.topic:
-        return not (message.payload or message.reply_to or message.recipient)
+        return not ((message.payload and not has_records) or message.reply_to or message.recipient)
     is_text = len(message.topic.encode()) <= 64 and "Cc" not in map(unicodedata.category, message.topic)
     return is_text and len(message.payload) <= 16_000 and bool(message.reply_to) == bool(message.recipient)
 

@@ -250,7 +250,7 @@ def test_the_keys_journal_covers_both_tables_of_keys_limited_messages_and_releas
     }
     (stored,) = HERE.glob("keys-*.snapshot.xz")
     sections = sections_of(lzma.decompress(stored.read_bytes()))
-    assert all(sections[name] for name in ("KEYS", "KEYP", "EXPI"))
+    assert all(sections[name] for name in ("KEYS", "KEYP", "EXPI", "SERV", "TOPC"))
 
 
 def test_the_funds_journal_covers_deficits_retries_and_an_order_whose_session_changed_owner(tmp_path: Path):

@@ -31,14 +31,21 @@ def reserving(*topics: str) -> bytes:
 
 
 def settle(client: Client, seq: int) -> int:
-    fields = {"time": 0, "outputs": 0, "last_input": 0, "next_timer": 0, "hands_over": Boolean.FALSE}
-    return send(client, ServiceSettled(seq=seq, **fields).encode())
+    fields = {
+        "time": 0,
+        "outputs": 0,
+        "last_input": 0,
+        "next_timer": 0,
+        "hands_over": Boolean.FALSE,
+        "has_snapshots": Boolean.TRUE,
+    }
+    return send(client, ServiceSettled(seq=seq, has_sets=Boolean.FALSE, **fields).encode())
 
 
 def store_state(client: Client) -> int:
     """Store a snapshot of the present, and return its seq."""
     settle(client, seq := send(client, b""))
-    send(client, ServiceState(seq=seq, offset=0, bytes_left=0).encode() + b"state")
+    send(client, ServiceState(seq=seq, bytes_before=0, bytes_left=0).encode() + b"state")
     return seq
 
 

@@ -160,7 +160,7 @@ def test_a_private_stream_has_only_what_a_service_needs(venue: Venue, knows_sess
 
     def traffic() -> tuple[list[int], int]:
         """Return the seqs that the stream must have, and the last one."""
-        state = bus.encode_probe(ServiceState(seq=1, offset=0, bytes_left=0).encode())
+        state = bus.encode_probe(ServiceState(seq=1, bytes_before=0, bytes_left=0).encode())
         wanted = [
             bob.publish("in", b""),
             own.publish("out.a", b""),

@@ -443,10 +443,17 @@ SAMPLES: list[Message] = [
     bus.FundsChunk(bytes_left=3, crc=7),
     bus.ServiceStarted(logic_version=2, seq=1_000_001, outputs=40, from_seq=7, holder=NAME),
     bus.ServiceSettled(
-        seq=1_000_001, time=TIME_NS, outputs=40, last_input=999_999, next_timer=2**63 - 1, hands_over=bus.Boolean.TRUE
+        seq=1_000_001,
+        time=TIME_NS,
+        outputs=40,
+        last_input=999_999,
+        next_timer=2**63 - 1,
+        hands_over=bus.Boolean.TRUE,
+        has_snapshots=bus.Boolean.TRUE,
+        has_sets=bus.Boolean.FALSE,
     ),
     bus.ServiceMark(),
-    bus.ServiceState(seq=1_000_001, offset=15_000, bytes_left=3),
+    bus.ServiceState(seq=1_000_001, bytes_before=15_000, bytes_left=3),
     bus.ServiceFailure(seq=1_000_001, callback=77),
     bus.ManageService(
         action=bus.ServiceAction.RENAME,

@@ -4,6 +4,7 @@ use super::buffer::{Buffer, slice_bytes};
 use super::error::exception;
 use super::replica::ReplicaHandle;
 use engine::UserName;
+use engine::event::RejectReason;
 use engine::logic::LOGIC_VERSION;
 use engine::rows::EventRow;
 use messages::origin_codec;
@@ -18,6 +19,7 @@ use sequencer::event_log::session_commands::{BusCommand, bus_commands};
 use sequencer::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader, aligned};
 use sequencer::log::origin::Origin;
 use sequencer::log::publish::{InvalidMessage, Publish, RESEND_REASONS, check_topic};
+use sequencer::log::service_record::ServiceRecord;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub fn invalid_message(error: InvalidMessage) -> PyErr {
@@ -140,9 +142,18 @@ pub mod bus {
     }
 
     #[pyfunction]
-    fn stamps_of(rows: Buffer<'_, EventRow>, commands: &[u8], session: u32) -> Vec<(u64, i64)> {
+    fn own_commands(rows: Buffer<'_, EventRow>, commands: &[u8], session: u32) -> Vec<(u64, i64, bool, Option<bool>)> {
         let own = bus_commands(commands, &rows).filter(|command| command.sender == session);
-        own.map(|command| (command.row.seq, command.row.time_ns)).collect()
+        let described = own.map(|command| {
+            let probe = Publish::read(command.body).filter(Publish::is_probe);
+            let (is_trigger, is_denied) = match probe.map(|probe| ServiceRecord::read(probe.payload)) {
+                None => (true, Some(command.message_reject() == Some(RejectReason::OutputNotAllowed))),
+                Some(Some(ServiceRecord::Settled(settled))) => (false, (!settled.hands_over).then_some(false)),
+                Some(record) => (!matches!(record, Some(ServiceRecord::State { .. })), None),
+            };
+            (command.row.seq, command.row.time_ns, is_trigger, is_denied)
+        });
+        described.collect()
     }
 
     #[pyfunction]

@@ -3,8 +3,8 @@
 use pyo3::prelude::*;
 use sequencer::log::service_record::Callback;
 use sequencer::replica::Replica;
-use sequencer::replica::services::{Service, key_of, text_of};
-use sequencer::session::names::SERVICE_PREFIX;
+use sequencer::replica::services::{Service, key_of};
+use sequencer::session::names::{SERVICE_PREFIX, text_of};
 use std::collections::BTreeMap;
 
 #[derive(IntoPyObject)]
@@ -16,7 +16,6 @@ pub struct ServiceFields {
     outputs: u64,
     is_listed: bool,
     is_retired: bool,
-    is_logged_on: bool,
     holder: String,
     version: u32,
     version_seq: u64,
@@ -28,6 +27,7 @@ pub struct ServiceFields {
     state_bytes: u64,
     failure: Option<(Callback, String)>,
     skips: Vec<Callback>,
+    stops: Vec<u64>,
     reserved: Vec<String>,
 }
 
@@ -51,7 +51,6 @@ pub fn service_table(replica: &Replica) -> Vec<ServiceFields> {
             outputs: session.map_or(0, |session| session.numbers.next_in - 1),
             is_listed: entry.is_some(),
             is_retired: service.is_retired,
-            is_logged_on: session.is_some_and(|session| session.open),
             holder: if is_held { service.holder.clone() } else { String::new() },
             version: service.version,
             version_seq: service.version_seq,
@@ -63,6 +62,7 @@ pub fn service_table(replica: &Replica) -> Vec<ServiceFields> {
             state_bytes: service.state.bytes,
             failure: service.failure.clone(),
             skips: service.skips.clone(),
+            stops: service.stops.clone(),
             reserved: service.reserved.clone(),
         }
     });

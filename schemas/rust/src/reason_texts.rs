@@ -91,9 +91,9 @@ pub fn reject_text(reason: RejectReason) -> &'static str {
         RejectReason::ValueBelowMinimum => "price times the quantity or the display quantity is below the instrument's minimum order value",
         RejectReason::TooManyAccounts => "no account number is available for a new name of this owner; use an existing account",
         RejectReason::OutputNotAllowed => "the service's user lacks a role or a right for this output, or another service has reserved the reply; the service sends it again",
-        RejectReason::TopicReserved => "a service has reserved the replies on this topic",
+        RejectReason::TopicReserved => "a service has reserved the replies on this topic, or the recipient is a service that has not used it",
         RejectReason::ServiceConflict => "the request does not fit the service's present state; see `seriatim service list`",
-        RejectReason::TooManyServices => "the user has 256 services that are not retired, or the service reserves more than 256 topics",
+        RejectReason::TooManyServices => "the user has 1,024 services, or the service reserves more than 256 topics",
         RejectReason::NullVal => "",
     }
 }

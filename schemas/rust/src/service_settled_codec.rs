@@ -7,7 +7,7 @@ pub use crate::SBE_SCHEMA_ID;
 pub use crate::SBE_SCHEMA_VERSION;
 pub use crate::SBE_SEMANTIC_VERSION;
 
-pub const SBE_BLOCK_LENGTH: u16 = 41;
+pub const SBE_BLOCK_LENGTH: u16 = 43;
 pub const SBE_TEMPLATE_ID: u16 = 201;
 
 pub mod encoder {
@@ -152,6 +152,22 @@ pub mod encoder {
             self.get_buf_mut().put_u8_at(offset, value as u8);
             self
         }
+
+        /// REQUIRED enum
+        #[inline]
+        pub fn has_snapshots(&mut self, value: boolean::Boolean) -> &mut Self {
+            let offset = self.offset + 41;
+            self.get_buf_mut().put_u8_at(offset, value as u8);
+            self
+        }
+
+        /// REQUIRED enum
+        #[inline]
+        pub fn has_sets(&mut self, value: boolean::Boolean) -> &mut Self {
+            let offset = self.offset + 42;
+            self.get_buf_mut().put_u8_at(offset, value as u8);
+            self
+        }
     }
 } // end encoder
 
@@ -265,6 +281,18 @@ pub mod decoder {
         #[inline]
         pub fn hands_over(&self) -> boolean::Boolean {
             self.get_buf().get_u8_at(self.offset + 40).into()
+        }
+
+        /// REQUIRED enum
+        #[inline]
+        pub fn has_snapshots(&self) -> boolean::Boolean {
+            self.get_buf().get_u8_at(self.offset + 41).into()
+        }
+
+        /// REQUIRED enum
+        #[inline]
+        pub fn has_sets(&self) -> boolean::Boolean {
+            self.get_buf().get_u8_at(self.offset + 42).into()
         }
     }
 } // end decoder

@@ -81,7 +81,7 @@ pub mod encoder {
             self
         }
 
-        /// primitive field 'offset'
+        /// primitive field 'bytesBefore'
         /// - min value: 0
         /// - max value: -2
         /// - null value: 0xffffffffffffffff_u64
@@ -91,7 +91,7 @@ pub mod encoder {
         /// - encodedLength: 8
         /// - version: 0
         #[inline]
-        pub fn offset(&mut self, value: u64) -> &mut Self {
+        pub fn bytes_before(&mut self, value: u64) -> &mut Self {
             let offset = self.offset + 8;
             self.get_buf_mut().put_u64_at(offset, value);
             self
@@ -199,7 +199,7 @@ pub mod decoder {
 
         /// primitive field - 'REQUIRED'
         #[inline]
-        pub fn offset(&self) -> u64 {
+        pub fn bytes_before(&self) -> u64 {
             self.get_buf().get_u64_at(self.offset + 8)
         }
 

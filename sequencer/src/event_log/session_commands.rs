@@ -24,7 +24,7 @@ pub fn append_gateway_command(frame: &SequencedFrame, records: &mut Vec<u8>) {
     if frame.command.number == 0 || engine::trailer(body).is_empty() {
         return;
     }
-    append(frame, 0, records);
+    append(frame.seq, body, 0, records);
 }
 
 /// Appends the frame's command to `records` if it is a bus command. Returns true if it is.
@@ -35,14 +35,20 @@ pub fn append_bus_command(frame: &SequencedFrame, sessions: &Sessions, records: 
         && (command.template() == publish_codec::SBE_TEMPLATE_ID
             || sessions.get(command.session).is_some_and(|session| is_service(session.name.as_deref())));
     if is_bus_command {
-        append(frame, command.session, records);
+        append(frame.seq, command.body, command.session, records);
     }
     is_bus_command
 }
 
-fn append(frame: &SequencedFrame, sender: u32, records: &mut Vec<u8>) {
-    let body = frame.command.body;
-    records.extend_from_slice(&frame.seq.to_le_bytes());
+/// Appends an empty probe of a session that cannot exist, in the place of one that the reader may not see.
+pub fn append_blank_probe(seq: u64, records: &mut Vec<u8>) {
+    let mut body = [0; 32];
+    let length = Publish::default().write(&mut body);
+    append(seq, &body[..length], u32::MAX, records);
+}
+
+fn append(seq: u64, body: &[u8], sender: u32, records: &mut Vec<u8>) {
+    records.extend_from_slice(&seq.to_le_bytes());
     records.extend_from_slice(&(body.len() as u32).to_le_bytes());
     records.extend_from_slice(&sender.to_le_bytes());
     records.extend_from_slice(body);

@@ -5,6 +5,7 @@ use crate::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader};
 use crate::log::publish::check_topic;
 use crate::session::names::{SessionName, is_text};
 use crate::session::users::UserName;
+use messages::boolean::Boolean;
 use messages::service_action::ServiceAction;
 use messages::{
     ReadBuf, SBE_SCHEMA_ID, SBE_SCHEMA_VERSION, manage_service_codec, service_failure_codec, service_mark_codec,
@@ -21,6 +22,10 @@ pub struct Settled {
     pub seq: u64,
     /// The service's state has not changed after this seq.
     pub last_input: u64,
+    /// True if the holder executes no later input.
+    pub hands_over: bool,
+    /// True if copies have rebuilt a set, which one of an earlier release does not.
+    pub has_sets: bool,
 }
 
 /// A copy's announcement that it is the holder.
@@ -106,13 +111,19 @@ impl<'a> ServiceRecord<'a> {
             }
             service_settled_codec::SBE_TEMPLATE_ID => {
                 let fields = fields!(service_settled_codec::ServiceSettledDecoder);
-                Some(Self::Settled(Settled { seq: fields.seq(), last_input: fields.last_input() }))
+                let [hands_over, has_sets] = [fields.hands_over(), fields.has_sets()].map(|it| it == Boolean::True);
+                Some(Self::Settled(Settled {
+                    seq: fields.seq(),
+                    last_input: fields.last_input(),
+                    hands_over,
+                    has_sets,
+                }))
             }
             service_mark_codec::SBE_TEMPLATE_ID => Some(Self::Mark),
             service_state_codec::SBE_TEMPLATE_ID => {
                 let fields = fields!(service_state_codec::ServiceStateDecoder);
                 let (bytes, is_last) = (rest.len() as u64, fields.bytes_left() == 0);
-                Some(Self::State { seq: fields.seq(), offset: fields.offset(), bytes, is_last })
+                Some(Self::State { seq: fields.seq(), offset: fields.bytes_before(), bytes, is_last })
             }
             service_failure_codec::SBE_TEMPLATE_ID => {
                 let fields = fields!(service_failure_codec::ServiceFailureDecoder);

@@ -36,7 +36,7 @@ impl Replica {
             if next_in - 1 != expected || !is_holder && service.is_some_and(Service::needs_holder) {
                 return self.repeat(frame, Outcome::not_executed(frame.seq, frame.time_ns));
             }
-            if is_holder && self.lacks_rights(command) {
+            if service.is_some_and(|service| service.version != 0) && self.lacks_rights(command) {
                 return self.reject(frame, RejectReason::OutputNotAllowed);
             }
         }
@@ -53,8 +53,8 @@ impl Replica {
         Ok(applied)
     }
 
-    /// Returns true if a service may not send an output at present. Under a kill switch it is rejected for good instead,
-    /// which lets an operator discard an output that will never be allowed.
+    /// Returns true if a service may not send an output at present. Under a kill switch it is rejected for good
+    /// instead, which lets an operator discard an output that will never be allowed.
     fn lacks_rights(&self, command: &CommandFrame) -> bool {
         let Some(sender) = self.sessions.get(command.session) else { return false };
         let is_denied = match Publish::read(command.body) {

@@ -26,7 +26,8 @@ impl Replica {
             }
             _ if !self.may_probe(sender) => Err(RejectReason::NotAllowed),
             Some(message) if !message.is_probe() => {
-                self.check_rights(sender, &message).and_then(|()| self.engine.admit_message(session))
+                let result = self.check_rights(sender, &message).and_then(|()| self.engine.admit_message(session));
+                result.map(|()| self.services.note_topic(sender, message.topic))
             }
             Some(probe) if probe.payload.is_empty() => Ok(()), // a service's timers must not use up its rate
             _ => Err(RejectReason::Malformed),
@@ -38,20 +39,30 @@ impl Replica {
         self.emit(frame, event)
     }
 
-    /// Checks that a session may send this message. Anyone may answer the reply of the service that reserves a topic.
+    /// Checks that a session may send this message.
     #[inline]
     pub(super) fn check_rights(&self, sender: &Session, message: &Publish) -> Result<(), RejectReason> {
         let right = if message.recipient == 0 { TopicRight::Publish } else { TopicRight::Reply };
         if !self.has_topic_right(sender, right, message.topic) {
             return Err(RejectReason::NotAllowed);
         }
-        let Some(owner) = (right == TopicRight::Reply).then(|| self.services.reservation(message.topic)).flatten()
-        else {
-            return Ok(());
-        };
-        let is_owner = |session: &Session| key_of(session).as_ref() == Some(owner);
-        let is_allowed = is_owner(sender) || self.sessions.get(message.recipient).is_some_and(is_owner);
-        if is_allowed { Ok(()) } else { Err(RejectReason::TopicReserved) }
+        // Without reservations, the role `publish` may send any reply, as in release 0.4.0.
+        let is_checked =
+            right == TopicRight::Reply && (self.services.has_reservations() || !sender.roles.get_publish());
+        if is_checked && !self.may_reply(sender, message) { Err(RejectReason::TopicReserved) } else { Ok(()) }
+    }
+
+    /// Whoever may publish on a reserved topic may also answer its service there, which gets both in the same way.
+    #[inline]
+    fn may_reply(&self, sender: &Session, reply: &Publish) -> bool {
+        let recipient = self.sessions.get(reply.recipient);
+        let is_permitted = self.services.reservation(reply.topic).is_none_or(|owner| {
+            let is_owner = |session: &Session| key_of(session).as_ref() == Some(owner);
+            is_owner(sender)
+                || recipient.is_some_and(is_owner) && self.has_topic_right(sender, TopicRight::Publish, reply.topic)
+        });
+        let service = recipient.and_then(|session| self.services.of(session));
+        is_permitted && service.is_none_or(|service| service.expects(reply, sender.roles.get_publish()))
     }
 
     #[cold]
@@ -66,8 +77,7 @@ impl Replica {
                 sender.roles.get_administer() && !self.engine.user_status(&sender.owner).is_disabled()
             }
             Some(ServiceRecord::Started(started)) => {
-                let may_reply = |topic: &&str| self.has_topic_right(sender, TopicRight::Reply, topic);
-                self.may_probe(sender) && started.reserved.iter().all(may_reply)
+                self.may_probe(sender) && started.reserved.iter().all(|topic| self.may_reserve(sender, topic))
             }
             _ => self.may_probe(sender),
         };

@@ -3,14 +3,17 @@
 
 mod snapshot;
 
-use crate::limits::{FAILURE_CHARS_MAX, RESERVED_TOPICS_MAX, SERVICES_PER_USER_MAX, SKIPPED_INPUTS_MAX};
+use crate::limits::{
+    FAILURE_CHARS_MAX, RESERVED_TOPICS_MAX, SERVICE_HISTORY_MAX, SERVICES_PER_USER_MAX, USED_TOPICS_MAX,
+};
+use crate::log::publish::Publish;
 use crate::log::service_record::{Callback, Manage, ServiceRecord, Settled, Started};
-use crate::session::names::{NO_NAME, SERVICE_PREFIX, SessionName, non_empty};
+use crate::session::names::{NO_NAME, SERVICE_PREFIX, SessionName, non_empty, text_of};
 use crate::session::table::{Session, Sessions};
 use crate::session::users::UserName;
 use engine::event::RejectReason::{self, NotAllowed, ServiceConflict, TooManyServices, TopicReserved};
 use messages::service_action::ServiceAction;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// A service's user, and the name under which it first ran.
 pub type ServiceKey = (UserName, SessionName);
@@ -39,6 +42,8 @@ pub struct Service {
     pub version_seq: u64,
     /// The seq of its first `ServiceStarted`.
     pub start_seq: u64,
+    /// True if it had outputs before that, whose topics are unknown.
+    has_earlier_outputs: bool,
     /// The first seq that it reads.
     pub from_seq: u64,
     /// The client instance of the last copy that has started.
@@ -54,8 +59,12 @@ pub struct Service {
     pub failure: Option<(Callback, String)>,
     /// The callbacks that no copy executes, oldest first.
     pub skips: Vec<Callback>,
+    /// The seqs of its snapshots that no mark has caused, oldest first. Every copy rebuilds its sets there.
+    pub stops: Vec<u64>,
     /// The topics on which only it may reply, ascending.
     pub reserved: Vec<String>,
+    /// The topics on which it has published or replied.
+    used_topics: BTreeSet<String>,
 }
 
 impl Service {
@@ -68,7 +77,16 @@ impl Service {
     /// Returns true if only its holder may send. Otherwise a copy of an earlier release may, which logs no start.
     #[inline]
     pub(crate) fn needs_holder(&self) -> bool {
-        self.is_retired || self.version > 1
+        self.is_retired || self.version > 1 || self.settled.has_sets
+    }
+
+    /// Returns false for a reply that can answer none of its messages. Only a sender that `may_use_any_topic` is
+    /// believed about a message from before its first start.
+    pub(crate) fn expects(&self, reply: &Publish, may_use_any_topic: bool) -> bool {
+        self.version == 0
+            || self.used_topics.contains(reply.topic)
+            || self.used_topics.len() >= USED_TOPICS_MAX
+            || may_use_any_topic && self.has_earlier_outputs && reply.reply_to < self.start_seq
     }
 
     fn add_part(&mut self, at_seq: u64, seq: u64, offset: u64, bytes: u64, is_last: bool) -> Result<(), RejectReason> {
@@ -80,9 +98,17 @@ impl Service {
         self.upload.bytes += bytes;
         if is_last {
             self.state = std::mem::take(&mut self.upload);
+            if self.settled.hands_over && self.settled.seq == seq {
+                push_bounded(&mut self.stops, seq);
+            }
         }
         Ok(())
     }
+}
+
+fn push_bounded<T>(list: &mut Vec<T>, item: T) {
+    list.drain(..list.len().saturating_sub(SERVICE_HISTORY_MAX - 1));
+    list.push(item);
 }
 
 /// All services that have logged a record, or that an operator has named in one.
@@ -99,11 +125,6 @@ pub fn key_of(session: &Session) -> Option<ServiceKey> {
     let (text, mut name) = (session.name.as_deref()?.strip_prefix(SERVICE_PREFIX.as_bytes())?, NO_NAME);
     name[..text.len()].copy_from_slice(text);
     Some((session.owner, name))
-}
-
-/// Returns a name without its padding.
-pub fn text_of(name: &[u8]) -> &str {
-    str::from_utf8(name.split(|byte| *byte == 0).next().unwrap_or_default()).unwrap_or_default()
 }
 
 /// Returns a service's session and its id, once a copy has claimed it.
@@ -136,6 +157,17 @@ impl Services {
         self.reservations.get(topic)
     }
 
+    /// Notes the topic of a session's accepted message, if it is a service's.
+    #[inline]
+    pub(crate) fn note_topic(&mut self, sender: &Session, topic: &str) {
+        if let Some(Service { used_topics, .. }) = key_of(sender).and_then(|key| self.entries.get_mut(&key))
+            && used_topics.len() < USED_TOPICS_MAX
+            && !used_topics.contains(topic)
+        {
+            used_topics.insert(topic.into());
+        }
+    }
+
     /// Applies a record of `sender`, which is stamped `at_seq`. A rejected one changes nothing.
     #[cold]
     pub(crate) fn apply(
@@ -155,10 +187,11 @@ impl Services {
         let service = self.entries.get_mut(&key).filter(|it| it.is_held_by(sender)).ok_or(ServiceConflict)?;
         match *record {
             ServiceRecord::Settled(settled) if settled.seq >= at_seq => return Err(ServiceConflict),
-            ServiceRecord::Settled(Settled { seq, last_input }) => {
+            ServiceRecord::Settled(Settled { seq, last_input, hands_over, has_sets }) => {
                 // A successor may have read less than its predecessor.
                 let earlier = service.settled;
-                service.settled = Settled { seq: seq.max(earlier.seq), last_input: last_input.max(earlier.last_input) };
+                let (seq, last_input) = (seq.max(earlier.seq), last_input.max(earlier.last_input));
+                service.settled = Settled { seq, last_input, hands_over, has_sets: has_sets || earlier.has_sets };
             }
             ServiceRecord::State { seq, offset, bytes, is_last } => {
                 service.add_part(at_seq, seq, offset, bytes, is_last)?;
@@ -189,7 +222,7 @@ impl Services {
             return Err(TopicReserved);
         }
         if service.version == 0 {
-            service.start_seq = at_seq;
+            (service.start_seq, service.has_earlier_outputs) = (at_seq, started.outputs > 0);
         }
         if is_upgrade {
             (service.version, service.version_seq) = (started.version, started.seq);
@@ -211,8 +244,11 @@ impl Services {
         match request.action {
             ServiceAction::HandOver if request.version > service.version && !service.is_retired => return Ok(()),
             ServiceAction::Skip if service.failure.take().is_some_and(|(failed, _)| failed == request.callback) => {
-                service.skips.drain(..service.skips.len().saturating_sub(SKIPPED_INPUTS_MAX - 1));
-                service.skips.push(request.callback);
+                push_bounded(&mut service.skips, request.callback);
+            }
+            ServiceAction::Retire if exists && session_of(&key, sessions).is_none() => {
+                self.entries.remove(&key); // it was only admitted
+                return Ok(());
             }
             ServiceAction::Retire if exists => (service.is_retired, service.reserved) = (true, Vec::new()),
             ServiceAction::Admit => service.is_retired = false,
@@ -229,7 +265,7 @@ impl Services {
 
     /// Returns a copy of an entry, or a blank one if its user may have another.
     fn entry(&self, key: &ServiceKey) -> Result<Service, RejectReason> {
-        let has_capacity = || self.of_user(key.0).filter(|it| !it.is_retired).count() < SERVICES_PER_USER_MAX;
+        let has_capacity = || self.of_user(key.0).count() < SERVICES_PER_USER_MAX;
         self.entries.get(key).cloned().or_else(|| has_capacity().then(Service::default)).ok_or(TooManyServices)
     }
 

@@ -30,9 +30,14 @@ pub fn is_text(name: &SessionName) -> bool {
     name[length..].iter().all(|byte| *byte == 0) && text.is_ok_and(|text| !text.chars().any(char::is_control))
 }
 
+/// Returns a valid name without its padding.
+pub fn text_of(name: &[u8]) -> &str {
+    str::from_utf8(name.split(|byte| *byte == 0).next().unwrap_or_default()).unwrap_or_default()
+}
+
 /// Returns true for the name of a service's session.
 #[inline]
-pub(crate) fn is_service(name: Option<&SessionName>) -> bool {
+pub fn is_service(name: Option<&SessionName>) -> bool {
     name.is_some_and(|name| name.starts_with(SERVICE_PREFIX.as_bytes()))
 }
 

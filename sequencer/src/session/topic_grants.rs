@@ -2,7 +2,7 @@
 
 use crate::log::frame::MESSAGE_HEADER_BYTES;
 use crate::log::publish::check_topic;
-use crate::session::names::{NO_NAME, SessionName, is_text};
+use crate::session::names::{NO_NAME, SessionName, is_text, text_of};
 use crate::session::users::{OPERATOR, UserName};
 use engine::message;
 use engine::snapshot::{Reader, SnapshotError, Writer};
@@ -37,7 +37,7 @@ impl TopicGrant {
             grant_topic_codec::GrantTopicDecoder::default().wrap(root, MESSAGE_HEADER_BYTES, 0, SBE_SCHEMA_VERSION);
         match (fields.user(), fields.topic()) {
             (OPERATOR, _) => Some(Self::WITHDRAW_ALL),
-            (user, topic) => Self::new(user, fields.right(), is_text(&topic).then(|| unpadded(&topic))?),
+            (user, topic) => Self::new(user, fields.right(), is_text(&topic).then(|| text_of(&topic))?),
         }
     }
 
@@ -49,20 +49,22 @@ impl TopicGrant {
     }
 }
 
-fn unpadded(topic: &SessionName) -> &str {
-    str::from_utf8(topic).unwrap_or_default().trim_end_matches('\0')
-}
-
 /// The granted topics and prefixes, by user and right.
 #[derive(Default)]
 pub(crate) struct TopicRights(BTreeMap<(UserName, u8), BTreeSet<Box<str>>>);
 
 impl TopicRights {
+    /// Returns true if a user has a right on any topic.
+    #[inline]
+    pub fn has_any(&self, user: UserName) -> bool {
+        self.0.range((user, 0)..=(user, u8::MAX)).next().is_some()
+    }
+
     pub fn apply(&mut self, grant: &TopicGrant) {
         if grant.user == OPERATOR {
             return self.0.clear();
         }
-        self.0.entry((grant.user, grant.right as u8)).or_default().insert(unpadded(&grant.topic).into());
+        self.0.entry((grant.user, grant.right as u8)).or_default().insert(text_of(&grant.topic).into());
     }
 
     pub fn allows(&self, user: UserName, right: TopicRight, topic: &str) -> bool {

@@ -31,6 +31,7 @@ mod recipients;
 mod release;
 mod replies;
 mod runs;
+mod services;
 mod session_commands;
 mod sessions;
 mod settings;

@@ -21,10 +21,10 @@ __all__ = [
     "message_rejects",
     "number_outputs",
     "omit_messages",
+    "own_commands",
     "private_excerpt",
     "probes",
     "service_sessions",
-    "stamps_of",
     "truncated_reply",
 ]
 
@@ -54,8 +54,12 @@ def encode_probe(payload: bytes) -> bytes:
 def probes(rows: NDArray[Any], commands: bytes) -> list[tuple[int, int, int, bytes]]:
     """The seq, time, sender and payload of each acknowledged probe."""
 
-def stamps_of(rows: NDArray[Any], commands: bytes, session: int) -> list[tuple[int, int]]:
-    """The seq and time of each of a session's bus commands."""
+def own_commands(rows: NDArray[Any], commands: bytes, session: int) -> list[tuple[int, int, bool, bool | None]]:
+    """For each of a service's commands: its seq, its time, whether a timer can fire there, and whether an output is
+    then denied to its user, or None if that is unchanged.
+
+    No timer fires at a record that the holder does not settle: a standby with a wrong one would never learn of it.
+    """
 
 def excerpt(selection: Selection | None, rows: NDArray[Any], commands: bytes, attribution: bytes) -> list[bytes]:
     """The rows, commands and attribution of the selected messages. Without a selection, only the bus commands."""

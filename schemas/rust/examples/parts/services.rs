@@ -13,10 +13,12 @@ pub fn services() -> Vec<Vector> {
         vector!(service_settled_codec::ServiceSettled, ServiceSettledEncoder, ServiceSettledDecoder, {
             seq: 1_000_001, time: TIME_NS, outputs: 40, last_input: 999_999, next_timer: i64::MAX,
             hands_over: Boolean::True,
+            has_snapshots: Boolean::True,
+            has_sets: Boolean::False,
         }),
         vector!(service_mark_codec::ServiceMark, ServiceMarkEncoder, ServiceMarkDecoder, {}),
         vector!(service_state_codec::ServiceState, ServiceStateEncoder, ServiceStateDecoder, {
-            seq: 1_000_001, offset: 15_000, bytes_left: 3,
+            seq: 1_000_001, bytes_before: 15_000, bytes_left: 3,
         }),
         vector!(service_failure_codec::ServiceFailure, ServiceFailureEncoder, ServiceFailureDecoder, {
             seq: 1_000_001, callback: 77,

@@ -1,9 +1,9 @@
 //! The snapshot section of services, by ascending user and name.
 
-use super::{Service, Services, StoredState, text_of};
-use crate::limits::{RESERVED_TOPICS_MAX, SKIPPED_INPUTS_MAX};
+use super::{Service, Services, StoredState};
+use crate::limits::{RESERVED_TOPICS_MAX, SERVICE_HISTORY_MAX, USED_TOPICS_MAX};
 use crate::log::service_record::{Callback, Settled};
-use crate::session::names::{NO_NAME, SessionName, is_text, non_empty};
+use crate::session::names::{NO_NAME, SessionName, is_text, non_empty, text_of};
 use engine::snapshot::{Reader, SnapshotError, Writer};
 
 impl Services {
@@ -22,6 +22,9 @@ impl Services {
             for number in [version_seq, start_seq, from_seq, instance, settled.seq, settled.last_input] {
                 out.u64(number);
             }
+            out.flag(settled.hands_over);
+            out.flag(settled.has_sets);
+            out.flag(service.has_earlier_outputs);
             for StoredState { seq, first_part, bytes } in [service.state, service.upload] {
                 [seq, first_part, bytes].into_iter().for_each(|number| out.u64(number));
             }
@@ -33,8 +36,12 @@ impl Services {
             }
             out.count(service.skips.len());
             service.skips.iter().for_each(|callback| save_callback(callback, out));
+            out.count(service.stops.len());
+            service.stops.iter().for_each(|seq| out.u64(*seq));
             out.count(service.reserved.len());
             service.reserved.iter().for_each(|topic| save_text(topic, out));
+            out.count(service.used_topics.len());
+            service.used_topics.iter().for_each(|topic| save_text(topic, out));
         }
     }
 
@@ -62,13 +69,21 @@ fn load_service(reader: &mut Reader) -> Result<Service, SnapshotError> {
         start_seq: reader.u64()?,
         from_seq: reader.u64()?,
         instance: reader.u64()?,
-        settled: Settled { seq: reader.u64()?, last_input: reader.u64()? },
+        settled: Settled {
+            seq: reader.u64()?,
+            last_input: reader.u64()?,
+            hands_over: reader.flag()?,
+            has_sets: reader.flag()?,
+        },
+        has_earlier_outputs: reader.flag()?,
         state: load_state(reader)?,
         upload: load_state(reader)?,
         holder: load_text(reader)?,
         failure: if reader.flag()? { Some((load_callback(reader)?, load_text(reader)?)) } else { None },
-        skips: load_list(reader, SKIPPED_INPUTS_MAX, load_callback)?,
+        skips: load_list(reader, SERVICE_HISTORY_MAX, load_callback)?,
+        stops: load_list(reader, SERVICE_HISTORY_MAX, |reader| reader.u64())?,
         reserved: load_list(reader, RESERVED_TOPICS_MAX, load_text)?,
+        used_topics: load_list(reader, USED_TOPICS_MAX, load_text)?.into_iter().collect(),
     })
 }
 
