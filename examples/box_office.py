@@ -17,6 +17,7 @@ class BoxOffice(Service):
     """Replies to `hold` and `buy`, and announces seats on the topics `sold` and `released`."""
 
     topics = ("hold", "buy")
+    reserves_replies = True
 
     def __init__(self) -> None:
         self.holders: dict[str, int] = {}  # by seat: a session, or SOLD

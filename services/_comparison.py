@@ -1,6 +1,7 @@
 """Runs a service against a journal, and lists where its outputs differ from the logged ones."""
 
 import time
+from bisect import bisect_right
 from collections import deque
 from collections.abc import Iterator
 from itertools import islice, zip_longest
@@ -10,6 +11,7 @@ from seriatim.config import ClientConfig
 from seriatim.recorder.event_log import Events
 from seriatim.recorder.follow.bus import BusFollower
 from seriatim.recorder.follow.subscription import follow_bus
+from seriatim.services._executor import cut
 from seriatim.services._machine import ServiceMachine
 from seriatim.services._outputs import Outputs, describe, is_same_command
 
@@ -20,11 +22,16 @@ IN_FLIGHT_S = 2.0
 """Time that a running service gets to send its outputs for the journal's last inputs. It covers a takeover."""
 
 
-def compare_outputs(machine: ServiceMachine, journal: Path, key: bytes) -> Iterator[str]:
+def compare_outputs(
+    machine: ServiceMachine, journal: Path, key: bytes, after_seq: int = 0, version: int = 0
+) -> Iterator[str]:
     """Yield one line for each difference, up to the journal's current end. The inputs are the logged ones, so they
-    include the effects of the old outputs. Raises ServiceFailed, and the errors of `follow`.
+    include the effects of the old outputs. With `after_seq`, only the outputs of the `version` that took over there
+    are compared.
+
+    Raises ServiceFailed, and the errors of `follow`.
     """
-    comparison = OutputComparison()
+    comparison = OutputComparison(after_seq, version)
     comparison.add(machine.outputs.pending(), Outputs([], []))
     from_seq = machine.service.from_seq if machine.position is None else 1
     with follow_bus(from_seq, after=machine.position, journal=journal, config=ClientConfig(key=key)) as follower:
@@ -47,7 +54,16 @@ def _read_batch(follower: BusFollower, machine: ServiceMachine, comparison: "Out
     """Add the outputs of the next batch, if one arrives, and return the number of computed ones."""
     if not isinstance(batch := follower.wait(WAIT_S), Events) or follower.position is None:
         return 0
-    computed, (logged, _) = machine.execute(batch, follower.position), machine.logged_in(batch)
+    later = batch
+    if batch.rows["seq"][0] <= comparison.after_seq:
+        earlier, end, later = cut(batch, follower.position, comparison.after_seq)
+        machine.execute(earlier, end)
+    computed = machine.execute(later, follower.position) if len(later) else Outputs([], [])
+    logged, numbers = machine.logged_in(batch)
+    if comparison.after_seq:
+        is_earlier = machine.log_version < comparison.version
+        count = len(numbers) if is_earlier else bisect_right(numbers, machine.earlier_outputs)
+        logged = Outputs(logged.commands[count:], logged.seqs[count:])
     comparison.add(computed, logged)
     return len(computed.commands)
 
@@ -55,7 +71,8 @@ def _read_batch(follower: BusFollower, machine: ServiceMachine, comparison: "Out
 class OutputComparison:
     """Aligns two streams of outputs, so that one added or dropped output is one difference."""
 
-    def __init__(self) -> None:
+    def __init__(self, after_seq: int, version: int) -> None:
+        self.after_seq, self.version = after_seq, version
         self.computed: deque[tuple[bytes, int]] = deque()
         self.logged: deque[tuple[bytes, int]] = deque()
         self.has_logged = False

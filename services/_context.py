@@ -7,7 +7,10 @@ import threading
 from dataclasses import dataclass, field
 
 from seriatim.recorder.follow.messages import Item
+from seriatim.services._exchanges import Exchanges
 from seriatim.services._timers import Timer, Timers
+
+NO_CAUSE = Timer(0, 0, "")
 
 
 @dataclass(slots=True)
@@ -17,11 +20,16 @@ class Context:
     timers: Timers
     session: int
     """The service's session; 0 until its first command."""
-    cause: Item | Timer = field(init=False)
-    """The input of the current callback."""
+    exchanges: Exchanges = field(default_factory=Exchanges)
+    cause: Item | Timer = NO_CAUSE
+    """The input of the current or the last callback."""
+    lateness_ns: int = 0
+    """That of the cause, if it is a timer."""
     outputs: list[bytes] = field(default_factory=list)
     causes: list[int] = field(default_factory=list)
     """For each output, the seq of its cause."""
+    triggers: dict[int, int] = field(default_factory=dict)
+    """By the index of each output of a timer, the seq at which that has fired."""
 
     def add_output(self, command: bytes) -> None:
         """Queue an encoded command."""

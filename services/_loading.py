@@ -5,13 +5,17 @@ import importlib.util
 import os
 import sys
 import traceback
+from collections import Counter, defaultdict, deque
+from collections.abc import Callable
+from contextlib import suppress
+from copy import deepcopy
 from pathlib import Path
 from types import ModuleType
+from typing import Any
 
 from seriatim.errors import ConfigError, ServiceFailed
-from seriatim.services._machine import ServiceMachine
 from seriatim.services._service import Service
-from seriatim.services._snapshot_format import ServiceId
+from seriatim.services._sets import own_classes
 
 
 def load_class(target: str) -> type[Service]:
@@ -47,13 +51,31 @@ def print_user_traceback(error: BaseException) -> None:
     traceback.print_exception(type(error), error, frames)
 
 
-def new_machine(service_class: type[Service], service: ServiceId) -> ServiceMachine:
-    """Return a machine with a new instance. Raises ConfigError, and ServiceFailed if the constructor raises."""
+def new_service(service_class: type[Service]) -> Service:
+    """Return a new instance. Raises ServiceFailed if the constructor raises."""
     try:
-        instance = service_class()
+        return service_class()
     except (Exception, SystemExit) as error:
         raise ServiceFailed(f"{service_class.__name__}() raised {error!r}", 0) from error
-    return ServiceMachine(instance, service.name, service.user)
+
+
+def resetting(service_class: type[Service]) -> Callable[[], Service]:
+    """Like `new_service`, for a process that may start over. Containers in the class's body return to their first
+    values, because an earlier instance may have filled them.
+    """
+    initial: list[tuple[Any, Any]] = []
+    for value in (value for kind in own_classes(service_class) for value in vars(kind).values()):
+        if type(value) in (set, dict, list, deque, defaultdict, Counter):
+            with suppress(Exception):  # it holds something that is no state, such as a lock
+                initial.append((value, deepcopy(value)))
+
+    def create() -> Service:
+        for value, first in initial:
+            value.clear()
+            (value.extend if isinstance(value, list | deque) else value.update)(deepcopy(first))
+        return new_service(service_class)
+
+    return create
 
 
 def _import_module(name: str) -> ModuleType:

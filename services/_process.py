@@ -27,20 +27,20 @@ STALL_S = 3.0
 """Time without progress after which a copy that has work reports it. It exceeds a failover."""
 CALLBACK_GRACE_S, STOP_GRACE_S = 5.0, 25.0
 """After a stop, the time for the current callbacks, and for everything including the snapshot."""
+HANG_LOG_S = 10.0
+"""After a stop, the time for another instance to log a callback that hangs."""
 
 
 def run_copy(settings: CopySettings, stopped: Callable[[float], bool], on_synced: Callable[[], None]) -> None:
     """Run a copy until `stopped(seconds)`, which waits up to that long, is true. `on_synced` is called when it first is
     active or stands by. Raises the errors of `ServiceCopy.run`, and ServiceFailed if the copy does not stop.
     """
-    name, user = settings.store.service
+    name, user = settings.service
     label, aeron_dir = f"{user}/{name}" if user else name, settings.config.aeron_dir
     with _copy_number(f"{aeron_dir} {label}") as number, Counts("service", f"{label} {number}", aeron_dir) as counts:
         step = (number - 1) % TAKEOVER_STEPS + random.SystemRandom().random()  # the service may seed `random`
         copy = ServiceCopy(settings, TAKEOVER_MIN_NS + int(step * TAKEOVER_STEP_NS))
-        result: Future[None] = Future()
-        thread = Thread(target=_run, args=(copy, result), name="service", daemon=True)
-        thread.start()
+        thread, result = _start(copy)
         monitor, has_reported = Monitor(copy, thread, counts), False
         while not result.done() and not stopped(POLL_S if has_reported else START_POLL_S):
             monitor.poll()
@@ -53,9 +53,28 @@ def run_copy(settings: CopySettings, stopped: Callable[[float], bool], on_synced
     seq = copy.runner.machine.seq if copy.runner else 0
     if not result.done():
         where = f"{_location(thread)}, after seq {seq}"
-        raise ServiceFailed(f"service {name} hangs in {where}. It was ended without a snapshot; no output is lost", seq)
+        error = ServiceFailed(f"service {name} hangs in {where}. It was ended; no output is lost", seq)
+        if copy.runner and copy.runner.phase is Phase.ACTIVE and copy.is_executing and copy.runner.has_records:
+            _log_hang(ServiceCopy(settings, TAKEOVER_MIN_NS, copy.runner.machine.failure_of(error)))
+        raise error
     result.result()
     log.info("service stopped", service=name, seq=seq, snapshot_seq=copy.snapshotter and copy.snapshotter.saved_seq)
+
+
+def _log_hang(copy: ServiceCopy) -> None:
+    """Store the state before the callback, so that it can be skipped, or a new version can take over. Raises the
+    error that says so.
+    """
+    _, result = _start(copy)
+    if wait([result], HANG_LOG_S).done and isinstance(error := result.exception(), ServiceFailed):
+        raise error
+
+
+def _start(copy: ServiceCopy) -> tuple[Thread, Future[None]]:
+    result: Future[None] = Future()
+    thread = Thread(target=_run, args=(copy, result), name="service", daemon=True)
+    thread.start()
+    return thread, result
 
 
 def _run(copy: ServiceCopy, result: Future[None]) -> None:
@@ -75,23 +94,27 @@ class Monitor:
     def poll(self) -> None:
         """Sample the copy."""
         runner, snapshotter, counts, now = self._copy.runner, self._copy.snapshotter, self._counts, time.monotonic()
-        if runner is None or snapshotter is None:
-            return
-        machine, awaited = runner.machine, self._awaited(runner)
-        if not awaited or machine.seq != self._seq:
-            self._seq, self._progress_at = machine.seq, now
+        name, seq, awaited = (
+            self._copy.settings.service.name,
+            runner.machine.seq if runner else 0,
+            self._awaited(runner),
+        )
+        if not awaited or seq != self._seq:
+            self._seq, self._progress_at = seq, now
         is_stalled = bool(self._copy.outage) or now - self._progress_at > STALL_S
         if is_stalled and not counts["stalled"]:
-            log.warning("service is stalled", service=machine.name, seq=machine.seq, waits_for=awaited)
+            log.warning("service is stalled", service=name, seq=seq, waits_for=awaited)
         elif counts["stalled"] and not is_stalled:
-            log.info("service continues", service=machine.name, seq=machine.seq)
-        counts["active"], counts["stalled"] = int(runner.phase is Phase.ACTIVE and not is_stalled), int(is_stalled)
-        counts["seq"], counts["outputs"] = max(machine.seq, self._copy.read_seq), machine.outputs.logged
-        counts["snapshot seq"], counts["snapshot failed"] = snapshotter.saved_seq, int(snapshotter.has_failed)
-        counts["messages rejected"] = runner.rejected_messages
+            log.info("service continues", service=name, seq=seq)
+        counts["stalled"] = int(is_stalled)
+        if runner is not None and snapshotter is not None:
+            counts["active"] = int(runner.phase is Phase.ACTIVE and not is_stalled)
+            counts["seq"], counts["outputs"] = max(seq, self._copy.read_seq), runner.machine.outputs.logged
+            counts["snapshot seq"], counts["snapshot failed"] = snapshotter.saved_seq, int(snapshotter.has_failed)
+            counts["messages rejected"] = runner.rejected_messages
         counts.write()
 
-    def _awaited(self, runner: Runner) -> str:
+    def _awaited(self, runner: Runner | None) -> str:
         copy, event_log = self._copy, self._copy.settings.event_log
         if copy.outage:
             return f"the log: {copy.outage}"
@@ -99,7 +122,9 @@ class Monitor:
             return f"its code: {_location(self._thread)}"
         if event_log is not None and not is_locked(event_log):
             return f"the recorder of {event_log}"
-        if runner.phase in (Phase.SYNCING, Phase.CLAIMING) or copy.has_pending_outputs:
+        if runner is not None and runner.machine.is_candidate and runner.phase is Phase.STANDBY:
+            return "the state of the old version"
+        if runner is None or runner.phase in (Phase.SYNCING, Phase.CLAIMING) or copy.has_pending_outputs:
             return "the node or its recorder"
         return ""
 

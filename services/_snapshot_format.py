@@ -3,16 +3,16 @@
 import hashlib
 import json
 import struct
+from collections.abc import Sequence
 from itertools import accumulate, pairwise
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from seriatim.errors import SnapshotRefused
 from seriatim.recorder.event_log.position import LogPosition
-from seriatim.services._machine import ServiceSnapshot
 from seriatim.services._outputs import Outputs
 from seriatim.services._timers import Timer
 
-MAGIC, FORMAT = b"SERISRVC", 1
+MAGIC, FORMAT = b"SERISRVC", 2
 PREFIX = struct.Struct("<8sII")
 """Magic, format, and the length of the header."""
 CHECKSUM_BYTES = 32
@@ -25,8 +25,25 @@ class ServiceId(NamedTuple):
     user: str
 
 
+class ServiceSnapshot(NamedTuple):
+    """All that a copy needs to continue after `position`. Format 1 lacks the fields that have a default."""
+
+    position: LogPosition
+    version: int
+    data: bytes
+    session: int
+    timers: list[Timer]
+    logged: int
+    pending: Outputs
+    logic_version: int = 0
+    """0 before the service's first record."""
+    repeating: Sequence[tuple[Timer, int]] = ()
+    exchanges: dict[str, Any] | None = None
+    is_denied: bool = False
+
+
 def encode_snapshot(service: ServiceId, snapshot: ServiceSnapshot) -> bytes:
-    """Return the content of a snapshot file."""
+    """Return the content of a snapshot file. It has format 1 if possible, so that an upgrade can be rolled back."""
     fields = {
         "name": service.name,
         "user": service.user,
@@ -38,8 +55,10 @@ def encode_snapshot(service: ServiceId, snapshot: ServiceSnapshot) -> bytes:
         "pending_seqs": snapshot.pending.seqs,
         "pending_bytes": [len(command) for command in snapshot.pending.commands],
     }
+    added = {name: getattr(snapshot, name) for name in ServiceSnapshot._field_defaults}
+    file_format, fields = (FORMAT, fields | added) if any(added.values()) else (1, fields)
     header = json.dumps(fields, separators=(",", ":")).encode()
-    body = b"".join((PREFIX.pack(MAGIC, FORMAT, len(header)), header, *snapshot.pending.commands, snapshot.data))
+    body = b"".join((PREFIX.pack(MAGIC, file_format, len(header)), header, *snapshot.pending.commands, snapshot.data))
     return body + hashlib.sha256(body).digest()
 
 
@@ -50,8 +69,8 @@ def decode_snapshot(content: bytes) -> tuple[ServiceId, ServiceSnapshot]:
     if hashlib.sha256(memoryview(content)[:-CHECKSUM_BYTES]).digest() != content[-CHECKSUM_BYTES:]:
         raise SnapshotRefused("it is damaged or incomplete")
     _, file_format, header_bytes = PREFIX.unpack_from(content)
-    if file_format != FORMAT:
-        raise SnapshotRefused(f"it has format {file_format}, and this release reads format {FORMAT}")
+    if not 1 <= file_format <= FORMAT:
+        raise SnapshotRefused(f"it has format {file_format}, and this release reads formats up to {FORMAT}")
     try:
         fields = json.loads(content[PREFIX.size : PREFIX.size + header_bytes])
         offsets = list(accumulate(fields["pending_bytes"], initial=PREFIX.size + header_bytes))
@@ -63,6 +82,10 @@ def decode_snapshot(content: bytes) -> tuple[ServiceId, ServiceSnapshot]:
             timers=[Timer(*timer) for timer in fields["timers"]],
             logged=fields["logged"],
             pending=Outputs([content[start:end] for start, end in pairwise(offsets)], fields["pending_seqs"]),
+            logic_version=fields.get("logic_version", 0),
+            repeating=tuple((Timer(*timer), interval_ns) for timer, interval_ns in fields.get("repeating", ())),
+            exchanges=fields.get("exchanges"),
+            is_denied=fields.get("is_denied", False),
         )
     except (ValueError, TypeError, KeyError) as error:
         raise SnapshotRefused(f"its header is invalid: {error!r}") from None

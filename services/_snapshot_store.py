@@ -13,14 +13,15 @@ from urllib.parse import quote
 from seriatim._common.atomic_files import SECRET, sync_folder, write_file
 from seriatim._common.log import Log
 from seriatim.errors import SnapshotRefused
-from seriatim.services._machine import ServiceSnapshot
-from seriatim.services._snapshot_format import FORMAT, ServiceId, decode_snapshot, encode_snapshot
+from seriatim.services._snapshot_format import ServiceId, ServiceSnapshot, decode_snapshot, encode_snapshot
 
 log = Log("seriatim.service")
 
 NEWEST_KEPT = 3
 PERIODS_S, PERIODS_KEPT = (3_600, 86_400), 2
 """The first snapshots of the last two hours and days also stay, for a venue that is restored from a backup."""
+SERIES_VERSION = 1
+"""Files of formats 1 and 2 are one series, so that a copy also removes those from before an upgrade."""
 DRAFT_LIFE_S = 3_600
 """Age at which an unfinished file counts as that of a killed copy."""
 FILE_NAME = re.compile(r"(\d{20})-(\d+)-([0-9a-f]{8})\.snapshot")
@@ -32,7 +33,7 @@ class SnapshotFile(NamedTuple):
     seq: int
     time_s: int
     series: str
-    """A digest of format, service, journal and version. A copy removes only files of its own series."""
+    """A digest of service, journal and version. A copy removes only files of its own series."""
     path: Path
 
 
@@ -94,7 +95,7 @@ class SnapshotStore:
         return min([snapshot.position.seq, *(file.seq for file in newest)])
 
     def _series_of(self, snapshot: ServiceSnapshot) -> str:
-        identity = FORMAT, *self.service, snapshot.position.journal_id, snapshot.version
+        identity = SERIES_VERSION, *self.service, snapshot.position.journal_id, snapshot.version
         return hashlib.sha256(json.dumps(identity).encode()).hexdigest()[:8]
 
     def _files(self, series: str | None = None) -> list[SnapshotFile]:

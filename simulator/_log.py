@@ -10,6 +10,7 @@ from seriatim.journal import Block
 from seriatim.recorder.event_log.position import LogPosition
 from seriatim.recorder.event_log.record import Events
 from seriatim.recorder.replica import Recorded, RecordingReplica
+from seriatim.recorder.service_table import ServiceEntry, ServiceTable
 
 
 class SimulatedLog:
@@ -26,6 +27,7 @@ class SimulatedLog:
         self._row_offsets = [0]
         self._records: list[Recorded] = []
         self._record_indices: list[int] = []
+        self._services, self._services_seq = ServiceTable(), 0
 
     def __len__(self) -> int:
         return len(self.positions)
@@ -74,6 +76,12 @@ class SimulatedLog:
             b"".join([record.gateway_commands for record in records]),
         )
         return batch, self.positions[end - 1]
+
+    def service(self, name: str) -> ServiceEntry:
+        """The operator's service of this name, after the recorded blocks."""
+        if self._replica is not None and (seq := self._replica.release().services_seq()) > self._services_seq:
+            self._services, self._services_seq = ServiceTable.of(*self._replica.release().services()), seq
+        return self._services.find(name, "") or ServiceEntry(name, "")
 
     def close(self) -> None:
         """Free the replica. The recorded commands remain readable."""

@@ -9,7 +9,7 @@ import numpy as np
 from seriatim._core import simulator as core
 from seriatim.engine import EVENT, EventArray
 from seriatim.errors import SeriatimError
-from seriatim.schemas import decode
+from seriatim.schemas import Publish, decode
 from seriatim.schemas._origin import split_origin
 
 ENTRIES_MAX = 1_000
@@ -71,6 +71,8 @@ def _describe(
 
 def _command(body: bytes) -> str:
     try:
-        return repr(decode(split_origin(body)[0]))
+        message = decode(split_origin(body)[0])
+        is_record = isinstance(message, Publish) and not message.topic and message.payload
+        return repr(decode(bytes(message.payload)) if is_record else message)
     except SeriatimError:
         return f"{len(body)} bytes that are not a valid message"

@@ -5,23 +5,19 @@ import os
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, redirect_stdout
-from itertools import chain, islice
 from pathlib import Path
 from typing import Any
 
 import click
 
 from seriatim.auth.keys import read_key
-from seriatim.errors import ConfigError, FollowRefused, LogRewound, PositionGone, ServiceFailed, SnapshotRefused
-from seriatim.journal.storage.bounds import journal_end
-from seriatim.services._comparison import compare_outputs
-from seriatim.services._copy import CopySettings, missing_history, position_problem
-from seriatim.services._loading import load_class, new_machine, print_user_traceback
-from seriatim.services._machine import ServiceMachine, check_name
+from seriatim.errors import ConfigError, ServiceFailed
+from seriatim.services._copy import CopySettings
+from seriatim.services._executor import check_name
+from seriatim.services._journal_check import DIFFERENCES_SHOWN, JournalCheck
+from seriatim.services._loading import load_class, print_user_traceback, resetting
 from seriatim.services._process import run_copy
-from seriatim.services._service import Service
 from seriatim.services._snapshot_format import ServiceId
-from seriatim.services._snapshot_store import SnapshotStore
 from seriatim.tools.options.connection import connection_config, connection_options
 from seriatim.tools.options.param_types import NonEmptyPath, Number
 from seriatim.tools.options.service import service
@@ -31,7 +27,6 @@ from seriatim.venue.runtime.readiness import notify_ready, notify_serving
 from seriatim.venue.runtime.signals import stop_signals
 from seriatim.venue.service_tables import SNAPSHOTS
 
-DIFFERENCES_SHOWN = 20
 LIVE_OPTIONS = "aeron_dir", "ingress", "cluster", "tls_ca_file", "timeout_s", "log", "interval_s"
 """The parameters that have no meaning with --against."""
 
@@ -67,7 +62,7 @@ class _ServiceName(click.ParamType):
 @option(
     "--log",
     type=NonEmptyPath(file_okay=False),
-    help="Read this local event log, and keep the history that the service needs. [default: follow a recorder]",
+    help="Read this local event log. [default: follow a recorder]",
 )
 @option(
     "--against",
@@ -78,7 +73,7 @@ class _ServiceName(click.ParamType):
 @option(
     "--from-snapshot",
     type=NonEmptyPath(exists=True, dir_okay=False),
-    help="With --against: restore this snapshot, and compare only the later outputs.",
+    help="Start from this snapshot instead of the newest. With --against, compare only the later outputs.",
 )
 @connection_options
 @service()
@@ -97,7 +92,8 @@ def command(
     """Run a copy of a subclass of seriatim.Service until Ctrl-C. MODULE may also be a .py file.
 
     Copies with the same name and user are one service: one sends its outputs, and the others stand by. A --user needs
-    the role publish, without --log also observe, and the roles for the commands that the service submits.
+    the role publish, without --log also observe, or else rights per topic, and the roles for the commands that the
+    service submits.
 
     \b
     Examples:
@@ -109,27 +105,28 @@ def command(
     given = click.get_current_context().params
     if against and (unused := [each for each in command.params if each.name in LIVE_OPTIONS and is_given(each.name)]):
         raise click.UsageError(f"--against reads only the journal; omit {unused[0].opts[0]}.")
-    if from_snapshot and (not against or is_given("snapshots")):
-        raise click.UsageError("--from-snapshot needs --against, and replaces --snapshots.")
+    if from_snapshot and against and is_given("snapshots"):
+        raise click.UsageError("With --against, --from-snapshot replaces --snapshots.")
     if given["with_parent"] and not against:  # a supervisor reads only the log, so the service's prints would block
         os.dup2(sys.stderr.fileno(), sys.stdout.fileno())
         sys.stdout = sys.stderr
     with _user_traceback():
         add_service_path()
         service_class = load_class(target)
-        store = SnapshotStore(snapshots, ServiceId(name or service_class.__name__, connection["user"]))
+        service_id = ServiceId(name or service_class.__name__, connection["user"])
         if against is not None:
             with redirect_stdout(sys.stderr):
-                key = read_key(connection["key_file"])
-                if from_snapshot is None:
-                    differences = _compare(service_class, store, against, key)
-                else:
-                    differences = _compare_from(from_snapshot, service_class, store, against, key)
+                check = JournalCheck(
+                    resetting(service_class), service_id, snapshots, against, read_key(connection["key_file"])
+                )
+                differences = check.from_start() if from_snapshot is None else check.from_file(from_snapshot)
             _print_differences(*differences, as_json=given["as_json"])
             return
         with connection_config(**connection) as config, stop_signals() as stopped:
             notify_ready()
-            settings = CopySettings(service_class, store, config, log, interval_s)
+            settings = CopySettings(
+                resetting(service_class), service_id, snapshots, config, log, interval_s, from_snapshot
+            )
             run_copy(settings, lambda seconds: stopped.wait(seconds) or parent_exited(), notify_serving)
 
 
@@ -142,48 +139,6 @@ def _user_traceback() -> Iterator[None]:
         if (cause := failure.__cause__) is not None:
             print_user_traceback(cause)
         raise
-
-
-def _compare(service_class: type[Service], store: SnapshotStore, journal: Path, key: bytes) -> tuple[int, list[str]]:
-    """Return the first seq that could be compared, and the first differences."""
-    machine, first_seq = new_machine(service_class, store.service), 0
-    for path, snapshot in chain([(None, None)], store.load(machine.service.snapshot_version, newest_first=False)):
-        if snapshot is not None:
-            if snapshot.position.seq > journal_end(journal):
-                continue  # nothing would be compared
-            machine = new_machine(service_class, store.service)
-            machine.restore(snapshot)
-        try:
-            return _first_differences(machine, journal, key)
-        except (FollowRefused, LogRewound, PositionGone) as error:
-            if path is not None:
-                store.skip(path, position_problem(error))
-            elif isinstance(error, PositionGone):
-                first_seq = error.seq
-            else:
-                raise
-    raise missing_history(machine, store, first_seq)
-
-
-def _compare_from(
-    path: Path, service_class: type[Service], store: SnapshotStore, journal: Path, key: bytes
-) -> tuple[int, list[str]]:
-    """Like `_compare`, but from this snapshot file. Raises ConfigError if it does not fit."""
-    machine = new_machine(service_class, store.service)
-    try:
-        machine.restore(store.read(path, machine.service.snapshot_version))
-        if machine.seq <= journal_end(journal):
-            return _first_differences(machine, journal, key)
-        reason = "it is newer than the journal"
-    except SnapshotRefused as error:
-        reason = str(error)
-    except (FollowRefused, LogRewound, PositionGone) as error:
-        reason = position_problem(error)
-    raise ConfigError(f"cannot start from {path}: {reason}")
-
-
-def _first_differences(machine: ServiceMachine, journal: Path, key: bytes) -> tuple[int, list[str]]:
-    return machine.seq + 1, list(islice(compare_outputs(machine, journal, key), DIFFERENCES_SHOWN + 1))
 
 
 def _print_differences(from_seq: int, differences: list[str], *, as_json: bool) -> None:

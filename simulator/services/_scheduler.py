@@ -43,6 +43,11 @@ class ServiceScheduler:
         self._copies += service._copies
         self._set_alarm()
 
+    def add_copy(self, copy: Copy) -> None:
+        """Start another copy before the next step."""
+        self._copies.append(copy)
+        self._set_alarm()
+
     @property
     def is_idle(self) -> bool:
         """True if no copy has anything to do before the next input or timer."""
@@ -67,8 +72,11 @@ class ServiceScheduler:
                     if copy.wake_ns <= now_ns:
                         copy.step(now_ns)
                 except SeriatimError as error:
-                    self._fail(copy, error)
-                    raise
+                    if not self._is_expected(copy, error):
+                        self._fail(copy, error)
+                        raise
+                    copy.error = error
+                    copy.exit(f"exits: {error}")
                 except BaseException:
                     copy.kill(now_ns)  # an interrupted batch cannot be continued
                     raise
@@ -82,12 +90,17 @@ class ServiceScheduler:
     def _inject(self, number: int, seed: int, now_ns: int) -> None:
         random = Random(seed)
         name, service = random.choice(self.faults), random.choice(self._services)
-        copy = random.choice(service._copies)
+        copy = random.choice([each for each in service._copies if not each.has_exited] or service._copies)
         if random.getrandbits(1):
             copy = service._active_copy() or copy
         self.injected[number] = name
         self._venue._timeline.note(f"fault {number}", f"{name}, {copy.label}")
         SERVICE_FAULTS[name](copy, now_ns + random.randint(*self._venue._timing.service_fault_ns))
+
+    def _is_expected(self, copy: Copy, error: SeriatimError) -> bool:
+        """True if a newer version has replaced the copy, or if its test looks at the error."""
+        is_replaced = copy.version < self._venue._log.service(copy.name).version
+        return isinstance(error, ServiceFailed) and (is_replaced or copy.may_fail)
 
     def _fail(self, failed: Copy, error: SeriatimError) -> None:
         """Stop a service for good. Raises a more precise error if the checks find the cause."""
@@ -140,7 +153,7 @@ class ServiceScheduler:
         self._venue._run_until(lambda: self.is_idle or is_logged(), faults=False)
         if not is_logged():
             self.check()
-            number, name = len(replay.numbers) + 1, replay.machine.name
+            number, name = len(replay.numbers) + 1, replay.name
             raise self._venue._violation(f"output {number} of service {name} did not reach the log")
 
     def check(self) -> None:
@@ -151,4 +164,4 @@ class ServiceScheduler:
     def _check(self, service: SimulatedService[Any]) -> None:
         if text := service._replay.catch_up().misnumbering():
             raise self._venue._violation(text)
-        check_service(service._new_machine, self._venue._log)
+        check_service(service.name, service._versions, self._venue._log)

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Generic, TypeVar, cast
 
 from seriatim.errors import ConfigError
 from seriatim.services import Service
-from seriatim.services._machine import ServiceMachine
+from seriatim.services._executor import Executor
 from seriatim.simulator.services._checker import Replay
 from seriatim.simulator.services._copy import Copy
 
@@ -25,15 +25,15 @@ class SimulatedService(Generic[S]):
     def __init__(self, venue: "SimulatedVenue", factory: Callable[[], S], replicas: int, name: str | None) -> None:
         if type(replicas) is not int or not 1 <= replicas <= REPLICAS_MAX:
             raise ConfigError(f"replicas is {replicas!r}; it must be a whole number from 1 to {REPLICAS_MAX}")
-        if not callable(factory) or (instance := factory()) is factory():
-            raise ConfigError("each copy needs its own instance: pass the class, or a function that creates one")
+        instance = _instance_of(factory)
         self.name = type(instance).__name__ if name is None else name
         """The name that identifies its outputs in the log."""
-        self._venue, self._factory = venue, factory
-        self._replay = Replay(ServiceMachine(instance, self.name), venue._log)
+        self._venue, self._replicas = venue, replicas
+        self._versions: dict[int, Callable[[], Service]] = {Executor(instance, self.name).version: factory}
+        self._replay = Replay(self.name, self._versions, venue._log)
         if any(other.name == self.name for other in venue._services):
             raise ConfigError(f"this venue has a service {self.name} already; pass another name")
-        self._copies = [Copy(venue, f"{self.name} {index + 1}", self._new_machine) for index in range(replicas)]
+        self._copies = [Copy(venue, self.name, index + 1, factory) for index in range(replicas)]
 
     @property
     def state(self) -> S:
@@ -50,6 +50,20 @@ class SimulatedService(Generic[S]):
             "takeovers": max(sum(copy.activations for copy in self._copies) - 1, 0),
             "restores": sum(copy.restores for copy in self._copies),
         }
+
+    def deploy(self, factory: Callable[[], Service]) -> None:
+        """Start as many copies of a higher `logic_version`. It takes over as time passes, and the old copies exit."""
+        if (version := Executor(_instance_of(factory), self.name).version) <= max(self._versions):
+            raise ConfigError(f"the new code needs a logic_version above {max(self._versions)}, and has {version}")
+        self._versions[version] = factory
+        self._venue._timeline.note("the test", f"deploys version {version} of {self.name}")
+        for _ in range(self._replicas):
+            self._add_copy(factory)
+
+    def _add_copy(self, factory: Callable[[], Service]) -> Copy:
+        self._copies.append(copy := Copy(self._venue, self.name, len(self._copies) + 1, factory))
+        self._venue._services.add_copy(copy)
+        return copy
 
     def kill(self) -> None:
         """Kill the active copy, as SIGKILL does. It restarts from a snapshot at the venue's `heal` or `check`.
@@ -82,5 +96,8 @@ class SimulatedService(Generic[S]):
         active = [copy for copy in self._copies if copy.is_active]
         return max(active, key=lambda copy: copy.active_since_ns, default=None)
 
-    def _new_machine(self) -> ServiceMachine:
-        return ServiceMachine(self._factory(), self.name)
+
+def _instance_of(factory: Callable[[], Service]) -> Service:
+    if not callable(factory) or (instance := factory()) is factory():
+        raise ConfigError("each copy needs its own instance: pass the class, or a function that creates one")
+    return instance

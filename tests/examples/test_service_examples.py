@@ -43,10 +43,10 @@ def test_the_box_office_sells_a_seat_once_and_releases_a_lapsed_hold(simulated_v
     first, second = simulated_venue.client(), simulated_venue.client()
     assert first.request("hold", b"\xff").payload == b"unavailable"
     assert [client.request("hold", b"A7").payload for client in (first, second)] == [b"held", b"unavailable"]
-    simulated_venue.advance(601)
+    simulated_venue.advance(660)
     assert second.request("hold", b"A7").payload == b"held"
     assert [client.request("buy", b"A7").payload for client in (first, second)] == [b"unavailable", b"bought"]
-    simulated_venue.advance(601)
+    simulated_venue.advance(660)
     simulated_venue.check()
     announced = simulated_venue.subscribe("sold", "released")
     assert [message.topic for message in iter(lambda: announced.receive(0), None)] == ["released", "sold"]

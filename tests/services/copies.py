@@ -1,7 +1,13 @@
-"""Starts copies of the services in `hosted.py`, and reads their counters."""
+"""Starts copies of the services in `hosted.py`, reads their counters, and sends them requests."""
 
+import time
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from threading import Event
+from typing import Self
 
+from seriatim import Client, ClientConfig
 from seriatim.metrics.counters import counts
 from seriatim.venue.supervisor.process import SupervisedProcess
 from seriatim.venue.supervisor.venue import SupervisedVenue
@@ -39,3 +45,35 @@ class Copy(SupervisedProcess):
 def counters(aeron_dir: str, name: str, who: str = "service") -> dict[str, int]:
     """One counter of each copy."""
     return {each.labels["name"]: each.value for each in counts(aeron_dir) if (each.who, each.name) == (who, name)}
+
+
+class Requests:
+    """Steady requests to `Account` in a thread. Each reply must continue the total, also after a lost response."""
+
+    def __init__(self, config: Callable[[], ClientConfig]) -> None:
+        self._config, self._stopped, self._pool = config, Event(), ThreadPoolExecutor(1)
+        self.count, self.version, self.total, self.longest_s = 0, 1, 0, 0.0
+
+    def __enter__(self) -> Self:
+        self._stopped.clear()
+        self._job = self._pool.submit(self._run)
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._stopped.set()
+        self._job.result()
+
+    def _run(self) -> None:
+        with Client(self._config(), name="till") as client:
+            while not self._stopped.wait(0.005):
+                began_at, amount = time.monotonic(), self.count % 7
+                version, total = map(int, client.request("add", b"%d" % amount, key=str(self.count)).payload.split())
+                assert (total, version >= self.version) == (self.total + amount * version, True)
+                self.count, self.version, self.total = self.count + 1, version, total
+                self.longest_s = max(self.longest_s, time.monotonic() - began_at)
+
+    def await_replies(self, version: int = 1) -> None:
+        """Wait for twenty more, the last from at least this version."""
+        count = self.count + 20
+        wait_for(lambda: self._job.done() or (self.count >= count and self.version >= version))
+        assert not self._job.done(), self._job.exception()

@@ -5,6 +5,7 @@ from seriatim.client._messages import PROBE
 from seriatim.recorder.follow import LogPosition
 from seriatim.recorder.follow.subscription import follow_bus
 from seriatim.schemas import Publish
+from seriatim.services._records import encode_record
 from tests.dataset.scripted_day import OPEN_NS, Script
 from tests.waiting import TIMEOUT_S
 
@@ -20,6 +21,14 @@ class ScriptedLog(Script):
     def publish(self, topic, payload=b"", *, at_ns=None, reply=(0, 0), session=1):
         self.time_ns = self.time_ns if at_ns is None else OPEN_NS + at_ns
         self._append(session, bus.encode(topic, payload, *reply))
+        return self.seq
+
+    def probe(self, *, at_ns):
+        self.time_ns = OPEN_NS + at_ns
+        self._append(self.service, PROBE)
+
+    def record(self, fields, trailer=b""):
+        self._append(self.service, encode_record(fields, trailer))
         return self.seq
 
     def output(self, payload, *, command=None):

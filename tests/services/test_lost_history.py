@@ -4,12 +4,13 @@ import pytest
 
 from seriatim import Service
 from seriatim.errors import ServiceDiverged
+from seriatim.services._intervals import Intervals
 from seriatim.services._machine import ServiceMachine
 from seriatim.services._runner import Phase, Runner
 from seriatim.simulator import SimulatedVenue
 from seriatim.simulator.client import STEPS_PER_POLL, TIMEOUT_S, SimulatedClient
 
-TAKEOVER_NS = 10_000_000
+INTERVALS = Intervals(takeover_ns=10_000_000, snapshot_ns=10**9)
 TURNS = 200
 
 
@@ -25,7 +26,7 @@ class ManualCopy:
 
     def __init__(self, venue):
         self.venue = venue
-        self.runner = Runner(ServiceMachine(Echo(), "Echo"), self._new_client, venue.native.now_ns, TAKEOVER_NS)
+        self.runner = Runner(ServiceMachine(Echo(), "Echo"), self._new_client, venue.native.now_ns, INTERVALS)
 
     def _new_client(self, name, yields):
         return SimulatedClient(self.venue, self.venue.native.add_client(False, TIMEOUT_S), name=name, yields=yields)

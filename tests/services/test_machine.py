@@ -2,6 +2,7 @@
 
 import math
 import random
+from contextlib import nullcontext
 
 import numpy as np
 import pytest
@@ -14,6 +15,7 @@ from seriatim.engine import EVENT, NewOrder, Side, command_body
 from seriatim.errors import ConfigError, ServiceDiverged, ServiceFailed
 from seriatim.recorder.event_log import Events
 from seriatim.recorder.follow.sources import position_after
+from seriatim.schemas import Roles, ServiceStarted
 from seriatim.services._comparison import compare_outputs
 from seriatim.services._machine import ServiceMachine
 from seriatim.services._timers import STALE_ENTRIES_MIN, Timers
@@ -61,7 +63,8 @@ def test_timers_fire_in_log_time_wherever_batches_and_snapshots_fall(size, tmp_p
         log.publish("set", text, at_ns=at_ns)
     log.publish("cancel", b"gone", at_ns=19)
     log.publish("cancel", b"a", at_ns=20)
-    log.publish("unrelated", at_ns=40)
+    log.publish("unrelated", at_ns=35)
+    log.probe(at_ns=40)
     machine = ServiceMachine(Alarm(), "s")
     for batch in log.batches(tmp_path, size):
         machine.apply(*batch)
@@ -92,7 +95,7 @@ def test_a_timer_that_is_moved_forever_takes_bounded_memory():
     timers = Timers()
     for time_ns in range(10_000):
         timers.set("idle" if time_ns else "first", time_ns, 1)
-    assert len(timers._heap) < 2 * STALE_ENTRIES_MIN
+    assert len(timers.single._heap) < 2 * STALE_ENTRIES_MIN
 
 
 def test_a_service_gets_its_topics_its_replies_and_all_events_in_log_order(tmp_path):
@@ -199,7 +202,17 @@ async def coroutine(*_):
 
 
 @pytest.mark.parametrize(
-    ("name", "value"), [("topics", "in"), ("topics", [""]), ("topics", [1]), ("from_seq", 0), ("on_timer", coroutine)]
+    ("name", "value"),
+    [
+        ("topics", "in"),
+        ("topics", [""]),
+        ("topics", [1]),
+        ("from_seq", 0),
+        ("on_timer", coroutine),
+        ("logic_version", "2"),
+        ("logic_version", 0),
+        ("reserves_replies", "yes"),
+    ],
 )
 def test_an_invalid_service_is_refused(name, value):
     with pytest.raises(ConfigError, match=name):
@@ -214,9 +227,9 @@ def test_a_service_that_has_run_is_not_stopped_by_another_users_of_the_same_name
     for batch in log.batches(tmp_path):
         known.apply(*batch)
         new.apply(*batch)
-    known.check_user()
+    known.check_new(can_admit=False)
     with pytest.raises(ConfigError, match="has run as"):
-        new.check_user()
+        new.check_new(can_admit=False)
 
 
 @pytest.mark.parametrize("lag", [1, 10, 200])
@@ -236,3 +249,54 @@ def test_each_changed_added_or_dropped_output_of_a_new_version_is_one_difference
         f"output at seq {outputs[190]}: drops {message} b'190'",
     ]
     assert "check its name" in next(compare_outputs(ServiceMachine(Echo(), "typo"), journal, b""))
+
+
+class Buyer(Service):
+    topics = ("buy",)
+
+    def on_message(self, message):
+        if message.payload == b"slowly":
+            self.repeat_timer("slice", 10**6)
+        else:
+            self.submit(NewOrder(message.seq, 1, Side.BUY, 1, self.logic_version))
+
+    def on_timer(self, _):
+        self.submit(NewOrder(self.now_ns, 1, Side.BUY, 1, 1))
+
+
+@pytest.mark.parametrize(
+    ("payload", "version", "prices", "is_refused"),
+    [
+        (b"", 1, [7] * 1_100 + [1] + [7] * 1_100, True),
+        (b"", 2, [1], True),
+        (b"slowly", 1, [1], True),
+        (b"", 1, [7], False),
+    ],
+    ids=["one equal output", "a new version", "a repeating timer", "another service"],
+)
+def test_a_renamed_service_is_recognised(tmp_path, payload, version, prices, is_refused):
+    log = ScriptedLog()
+    for price in prices:
+        log.output(b"", command=command_body(NewOrder(log.publish("buy", payload), 1, Side.BUY, 1, price)))
+    log.service = log.log_on("", "service:renamed")
+    log.probe(at_ns=10**9)
+    machine = ServiceMachine(type("Renamed", (Buyer,), {"logic_version": version})(), "renamed")
+    for batch in log.batches(tmp_path):
+        machine.apply(*batch)
+    with pytest.raises(ConfigError, match="service rename s renamed") if is_refused else nullcontext():
+        machine.check_new(can_admit=True)
+
+
+def test_a_repeating_timer_pauses_while_an_output_is_denied(tmp_path):
+    log = ScriptedLog()
+    log.service = log.log_on("desk", "service:s", Roles.PUBLISH)
+    log.record(ServiceStarted(logic_version=1, seq=0, outputs=0, from_seq=1, holder=""))
+    log.publish("buy", b"slowly")
+    log.probe(at_ns=10**9)
+    log.output(b"", command=command_body(NewOrder(OPEN_NS + 10**9, 1, Side.BUY, 1, 1)))
+    for seconds in 2, 3, 4:
+        log.probe(at_ns=seconds * 10**9)
+    machine = ServiceMachine(Buyer(), "s", "desk")
+    for batch in log.batches(tmp_path, 2):
+        machine.apply(*batch)
+    assert (machine.outputs.logged, len(machine.outputs)) == (0, 1)

@@ -19,7 +19,7 @@ from tests.command_line import error_of
         ("queue.py:Mine --against .", 1, "Mine() raised TypeError"),
         ("queue.py:Mine --name=", 2, "not a valid service name"),
         ("queue.py:Mine --against . --log log", 2, "omit --log"),
-        ("queue.py:Mine --from-snapshot queue.py", 2, "needs --against"),
+        ("queue.py:Mine --against . --from-snapshot queue.py --snapshots s", 2, "replaces --snapshots"),
     ],
 )
 def test_a_mistake_is_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, arguments: str, code: int, cause: str):

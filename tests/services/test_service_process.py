@@ -209,7 +209,7 @@ def test_the_event_log_of_another_venue_is_refused(venue: SupervisedVenue):
             wait_for(lambda: publish(venue, payload=b"x") and copy.wait_ready(0.2))
 
 
-def test_a_claim_holds_history_and_a_copied_snapshot_replaces_it(venue: SupervisedVenue):
+def test_a_stopped_service_holds_history_and_a_new_host_needs_none_before_its_state(venue: SupervisedVenue):
     def fill() -> list[str]:
         publish(venue, "filler", count=100)
         time.sleep(0.3)
@@ -222,12 +222,29 @@ def test_a_claim_holds_history_and_a_copied_snapshot_replaces_it(venue: Supervis
     copy.start()
     wait_for(lambda: fill() and segments(venue.log)[0] > 1 and journal_start(venue.journal) > 1)
     assert copy.exit_code() == 0
-    newcomer = Copy(venue, "Tally", f"--snapshots={venue.folder / 'elsewhere'}")
-    with pytest.raises(NodeFailed, match=r"truncated .* snapshot of another copy.*elsewhere/Tally"):
-        newcomer.start()
-    (folder := venue.folder / "elsewhere/Tally").mkdir(parents=True)
-    shutil.copy(snapshots(venue)[-1], folder)
-    newcomer.start()
+    Copy(venue, "Tally", f"--snapshots={venue.folder / 'elsewhere'}").start()
     assert tally(venue) == 2
     assert (same := compare(venue, "Tally")).returncode == 0, same.stderr
     assert "b'3'" in compare(venue, "Doubled").stdout
+
+
+def test_before_logic_version_9_a_copy_claims_its_log_and_a_copied_snapshot_replaces_it(tmp_path: Path):
+    with SupervisedVenue(tmp_path) as venue:
+        venue.add_driver()
+        venue.add_node("--segment-mib=2", "--keep=0.001", "--logic-version=8")
+        venue.add_recorders(*SMALL_LOG, "--segment-mib=1", "--keep=0.001")
+        venue.start()
+        copy = started(venue, "--snapshot-interval=0.1", is_local=True)
+        assert tally(venue) == 1
+        assert list(venue.log.glob("service-Tally-*.claim"))
+        with pytest.raises(NodeFailed, match="upgrade the venue first"):
+            Copy(venue, "Account").start()
+        wait_for(lambda: publish(venue, "filler", count=100) and segments(venue.log)[0] > 1)
+        assert copy.exit_code() == 0
+        newcomer = Copy(venue, "Tally", f"--snapshots={venue.folder / 'elsewhere'}")
+        with pytest.raises(NodeFailed, match=r"truncated .* snapshot of another copy.*elsewhere/Tally"):
+            newcomer.start()
+        (folder := venue.folder / "elsewhere/Tally").mkdir(parents=True)
+        shutil.copy(snapshots(venue)[-1], folder)
+        newcomer.start()
+        assert tally(venue) == 2

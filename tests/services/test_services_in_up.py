@@ -106,7 +106,7 @@ def test_a_local_cluster_runs_a_copy_beside_each_member(tmp_path: Path):
         settings = {"aeron_dir": aeron_dir, "key_file": tmp_path / "operator.key", "timeout_s": TIMEOUT_S}
         assert tally(venue_config(tmp_path / "cluster.toml", **settings)) == ("alice", 1)
         wait_for(lambda: list(counters(aeron_dir, "outputs").values()) == [1, 1, 1])
-        assert len(list(tmp_path.rglob("service-tally-*.claim"))) == 3
+        wait_for(lambda: len(list(tmp_path.rglob("service-tally@alice.claim"))) == 2 * 3)
 
 
 @pytest.mark.system

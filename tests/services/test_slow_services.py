@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from seriatim import Client, ClientConfig, SequencedMessage, Service, subscribe
+from seriatim.services._intervals import Intervals
 from seriatim.services._machine import ServiceMachine
 from seriatim.services._runner import Phase, Runner
 from seriatim.venue.supervisor.venue import SupervisedVenue
@@ -34,7 +35,7 @@ def test_a_standby_takes_over_only_after_it_has_read_its_backlog(tmp_path: Path)
     log, service = ScriptedLog(), Laborious()
     for number in range(20):
         log.publish("in", at_ns=number)
-    runner = Runner(ServiceMachine(service, "s"), new_client, lambda: service.clock_ns, TAKEOVER_NS)
+    runner = Runner(ServiceMachine(service, "s"), new_client, lambda: service.clock_ns, Intervals(TAKEOVER_NS, 10**9))
     runner.phase = Phase.STANDBY
     for batch, position in log.batches(tmp_path, 1):
         runner.apply(batch, position)

@@ -9,10 +9,9 @@ from structlog.testing import capture_logs
 
 from seriatim.errors import SnapshotRefused
 from seriatim.recorder.event_log.position import LogPosition
-from seriatim.services._loading import new_machine
-from seriatim.services._machine import ServiceSnapshot
+from seriatim.services._machine import ServiceMachine
 from seriatim.services._outputs import Outputs
-from seriatim.services._snapshot_format import ServiceId, decode_snapshot, encode_snapshot
+from seriatim.services._snapshot_format import ServiceId, ServiceSnapshot, decode_snapshot, encode_snapshot
 from seriatim.services._snapshot_store import SnapshotStore
 from seriatim.services._snapshotter import Snapshotter
 from seriatim.services._timers import Timer
@@ -44,6 +43,14 @@ def test_the_golden_file_is_read_and_written():
     assert encode_snapshot(SERVICE, SNAPSHOT) == GOLDEN.read_bytes()
 
 
+def test_the_golden_file_of_format_2_is_read_and_written():
+    exchanges = {"turns": [[70, 2, 9]], "exchanges": [[71, 70, 9]]}
+    snapshot = SNAPSHOT._replace(logic_version=3, repeating=((Timer(11, 85, "beat"), 10**9),), exchanges=exchanges)
+    content = GOLDEN.with_name("service-2.snapshot").read_bytes()
+    assert decode_snapshot(content) == (SERVICE, snapshot)
+    assert encode_snapshot(SERVICE, snapshot) == content
+
+
 def test_any_changed_or_missing_byte_is_noticed():
     content = GOLDEN.read_bytes()
     for index, byte in enumerate(content):
@@ -58,11 +65,11 @@ def test_unusable_files_are_skipped_with_one_warning_each(tmp_path: Path):
     store.save(at(2)).write_bytes(GOLDEN.read_bytes()[:-1])
     store.save(at(3, version=2))
     SnapshotStore(tmp_path, ServiceId("risk", "bob")).save(at(4))
-    newer = GOLDEN.read_bytes()[:-32].replace(b"SRVC\1", b"SRVC\2")
+    newer = GOLDEN.read_bytes()[:-32].replace(b"SRVC\1", b"SRVC\3")
     store.save(at(5)).write_bytes(newer + hashlib.sha256(newer).digest())
     with capture_logs() as logs:
         assert minutes(store) == minutes(store) == [1]
-    for line, cause in zip(logs, ("format 2", "of bob", "snapshot_version 2", "damaged"), strict=True):
+    for line, cause in zip(logs, ("format 3", "of bob", "snapshot_version 2", "damaged"), strict=True):
         assert cause in line["reason"]
 
 
@@ -94,7 +101,7 @@ def test_a_name_cannot_leave_the_directory(tmp_path: Path, name: str):
 
 @pytest.mark.parametrize("is_confirmed", [False, True])
 def test_a_snapshot_is_written_only_once_the_log_confirms_its_outputs(tmp_path: Path, is_confirmed: bool):
-    machine, store = new_machine(Tally, SERVICE), SnapshotStore(tmp_path, SERVICE)
+    machine, store = ServiceMachine(Tally(), *SERVICE), SnapshotStore(tmp_path, SERVICE)
     with Snapshotter(machine, store, 0, None) as snapshotter:
         machine.restore(SNAPSHOT._replace(data=b"{}"))
         snapshotter.poll()
@@ -105,6 +112,6 @@ def test_a_snapshot_is_written_only_once_the_log_confirms_its_outputs(tmp_path: 
 
 
 def test_copies_that_start_together_do_not_pause_for_their_snapshots_together(tmp_path: Path):
-    machine, store = new_machine(Tally, SERVICE), SnapshotStore(tmp_path, SERVICE)
+    machine, store = ServiceMachine(Tally(), *SERVICE), SnapshotStore(tmp_path, SERVICE)
     due_at = [Snapshotter(machine, store, 60, None)._due_at for _ in range(50)]
     assert max(due_at) - min(due_at) > 10

@@ -12,6 +12,7 @@ import time
 from collections import Counter
 from contextlib import suppress
 from decimal import Decimal
+from importlib import import_module
 from random import Random
 
 from seriatim import Service
@@ -85,12 +86,12 @@ class Dealer(Pickled):
         self.publish(name, b"%d" % self.sold)
 
 
-def run_seed(seed: int) -> Counter[str]:
+def run_seed(seed: int, module: str = "service_campaign") -> Counter[str]:
     with SimulatedVenue(seed, **VENUES[seed % len(VENUES)]) as venue:
         try:
-            return exercise(venue)
+            return import_module(f"tests.simulator.{module}").exercise(venue)
         except Exception as error:
-            error.add_note(f"repeat it with: python -m tests.simulator.service_campaign {seed} {seed + 1}")
+            error.add_note(f"repeat it with: python -m tests.simulator.{module} {seed} {seed + 1}")
             raise
 
 
@@ -129,12 +130,12 @@ def close_requests(venue: SimulatedVenue, broker) -> None:
     raise AssertionError("a request got no reply")
 
 
-def main(first: int, end: int) -> int:
+def main(first: int, end: int, module: str = "service_campaign") -> int:
     Log.handler = lambda *_: None
     totals, started_s = Counter(failed=0), time.process_time()
     for seed in range(first, end):
         try:
-            totals.update(run_seed(seed))
+            totals.update(run_seed(seed, module))
         except (SeriatimError, AssertionError) as error:
             totals["failed"] += 1
             print(f"seed {seed}: {error!r}", flush=True)

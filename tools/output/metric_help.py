@@ -121,7 +121,7 @@ HELP = {
         "outputs": "Outputs that are in the log, including rejected ones.",
         "messages rejected": "Rejects of messages of this copy. It sends those again that exceed a rate limit.",
         "snapshot seq": "Sequence number of this copy's last snapshot.",
-        "snapshot failed": "1 if the last snapshot could not be written, otherwise 0.",
+        "snapshot failed": "1 if the last snapshot could not be taken or written, otherwise 0.",
     },
     "supervisor": {
         "service failed": "1 from the exit of a service's copy until it has caught up again, otherwise 0.",
