@@ -7,7 +7,11 @@ from collections import Counter
 import pytest
 
 from seriatim.errors import ServiceDiverged
+from seriatim.services._dispatcher import Dispatcher
+from seriatim.services._executor import Executor
 from seriatim.services._machine import ServiceMachine
+from seriatim.services._outputs import OutputQueue
+from seriatim.services._record_writer import RecordWriter
 from seriatim.services._runner import Runner
 from seriatim.services._sender import Sender
 from seriatim.simulator import InvariantViolation, SimulatedVenue
@@ -20,10 +24,17 @@ BUGS = {
     "takes over without reading the log": (Runner, "_use_session", "self._has_read(sender.ack)", "bool(sender.ack)"),
     "never takes over": (Runner, "_stand_by", "self._claim(yields=False)", "return math.inf"),
     "yields to a hung copy": (Runner, "_stand_by", "yields=False", "yields=True"),
-    "does not wake an idle log": (Runner, "_use_session", "sender.probe()", "return math.inf"),
+    "does not wake an idle log": (Runner, "_lead", "sender.probe()", "return math.inf"),
     "restores no pending outputs": (ServiceMachine, "restore", "snapshot.pending", "Outputs([], [])"),
-    "restores no timers": (ServiceMachine, "restore", "Timers(snapshot.timers)", "Timers()"),
-    "fires timers only after a batch": (ServiceMachine, "_dispatch", "self._fire_timers(item.time_ns)", "pass"),
+    "restores no timers": (Executor, "restore", "Timers(snapshot.timers, snapshot.repeating)", "Timers()"),
+    "fires timers only after a batch": (Dispatcher, "run", "timers.next_ns <= item.time_ns", "False"),
+}
+DEPLOYMENT_BUGS = {
+    "ignores settled inputs": (OutputQueue, "check_settled", "if len(self) and", "if False and"),
+    "repeats the old version's inputs": (OutputQueue, "drop_settled", "settled_seq, self._head)", "0, self._head)"),
+    "keeps the order of its sets": (Executor, "_run", "isinstance(record.fields, ServiceMark)", "False"),
+    "stores outputs that follow its last snapshot": (ServiceMachine, "freeze", ".copy()", ""),
+    "settles outputs that are not logged": (RecordWriter, "_settle", "machine.outputs.logged >=", "math.inf >="),
 }
 """By name: a class, its method, a text in that method, and the replacement."""
 
@@ -35,6 +46,14 @@ def test_the_logged_outputs_equal_a_replay_without_faults(seeds):
     assert all(totals[name] >= len(seeds) / 3 for name in ("takeovers", "restores", "failovers", "fills", "outputs"))
 
 
+@pytest.mark.parametrize("seeds", [range(8), *SOAK], ids=lambda seeds: f"{seeds.start}-{seeds.stop}")
+def test_each_output_is_logged_once_through_deployments(seeds):
+    totals = sum((run_seed(seed, "deployment_campaign") for seed in seeds), Counter())
+    print(dict(totals))
+    exercised = "upgrade", "wrong standbys that stopped", "lost disks", "restart_one", "skip_poison"
+    assert all(totals[name] >= len(seeds) / 8 for name in exercised)
+
+
 @pytest.mark.parametrize("nodes", [1, 3])
 def test_the_same_seed_gives_the_same_run(nodes):
     def history():
@@ -44,14 +63,15 @@ def test_the_same_seed_gives_the_same_run(nodes):
     assert history() == history()
 
 
-@pytest.mark.parametrize("bug", BUGS)
+@pytest.mark.parametrize("bug", [*BUGS, *(pytest.param(bug, marks=pytest.mark.system) for bug in DEPLOYMENT_BUGS)])
 def test_a_planted_bug_is_found(bug, monkeypatch):
-    owner, name, old, new = BUGS[bug]
+    owner, name, old, new = (BUGS | DEPLOYMENT_BUGS)[bug]
     method, scope = getattr(owner, name), {}
     source = inspect.getsource(method)
     assert source.count(old) == 1
-    exec(textwrap.dedent(source.replace(old, new)), method.__globals__, scope)
+    source = source.replace(old, new).replace("super().", f"super({owner.__name__}, self).")
+    exec(textwrap.dedent(source), method.__globals__, scope)
     monkeypatch.setattr(owner, name, scope[name])
     with pytest.raises((InvariantViolation, ServiceDiverged, AssertionError)) as raised:
-        list(map(run_seed, range(200)))
+        [run_seed(seed, "service_campaign" if bug in BUGS else "deployment_campaign") for seed in range(200)]
     print(raised.value, *raised.value.__notes__)
