@@ -87,6 +87,7 @@ nav:
       - operations/certificates.md
       - operations/journal.md
       - operations/retention.md
+      - operations/services.md
       - operations/clocks.md
       - operations/snapshots.md
       - operations/upgrading.md
