@@ -57,5 +57,5 @@ def output_of(*arguments: object) -> str:
 def error_of(*arguments: object, code: int = 1) -> str:
     """The message, on one line, of a command that must fail with `code` and print no result."""
     completed = run_main(*arguments)
-    assert (completed.returncode, completed.stdout) == (code, ""), completed.stderr
+    assert (completed.returncode, completed.stdout) == (code, ""), completed
     return " ".join(completed.stderr.split())

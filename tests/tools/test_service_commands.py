@@ -101,7 +101,8 @@ def test_a_service_is_retired_and_admitted_by_its_name_and_user(venue: Venue):
     for action, state in ("retire", "retired"), ("retire", "retired"), ("admit", "active"), ("admit", "active"):
         assert json.loads(output_of(*venue.command(action, "x", "--of", "bob", "--json")))["user"] == "bob"
         assert [service["state"] for service in venue.listed().values()] == ["active", state]
-    output_of(*venue.command("admit", "new"))
+    assert "has never run" in error_of(*venue.command("admit", "new"))
+    output_of(*venue.command("admit", "new", "--of", ""))
     assert query_table(venue.config()).find("new", "").is_listed
 
 
