@@ -261,6 +261,9 @@ class ServiceCopy:
                 deadline = min(time.monotonic() + DRAIN_S, began_at + DRAIN_MAX_S)
             if time.monotonic() > deadline:
                 snapshotter.take()
+                if machine.log_version and runner.phase is Phase.ACTIVE and not runner.has_ended:
+                    advice = "run this version again before you deploy another"
+                    log.warning("service could not log its last state", service=machine.name, advice=advice)
                 return
             if (batch := follower.poll()) is None:
                 time.sleep(DRAIN_POLL_S)

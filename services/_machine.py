@@ -95,7 +95,7 @@ class ServiceMachine(Executor):
         """The pending request of a higher version."""
         self.needs_mark = False
         """True if the last start is the first of its version, or follows a snapshot that no mark has caused."""
-        self.takes_snapshots = self._is_marked = False
+        self.takes_snapshots = False
         self._returns_snapshots = True
         self._is_outdated = False
         """True for a candidate if the older version has handled inputs after its snapshot."""
@@ -103,6 +103,8 @@ class ServiceMachine(Executor):
         """The seq of the last output that it has read."""
         self.mark_seq = self.marked_at_ns = 0
         self.last_snapshot: ServiceSnapshot | None = None
+        self.is_snapshot_marked = False
+        """True if a mark has caused `last_snapshot`, so that every copy has rebuilt its sets there."""
         self.snapshot_error: ServiceFailed | None = None
         """Set while `snapshot` fails."""
         self.stored = StoredState(0, 0, 0)
@@ -376,7 +378,7 @@ class ServiceMachine(Executor):
         except ServiceFailed as error:
             self.snapshot_error = error
         else:
-            self._is_marked = self.seq == self.mark_seq
+            self.is_snapshot_marked = self.seq == self.mark_seq
             self._returns_snapshots = self.last_snapshot is not None or self.position is None
 
     @property
@@ -386,7 +388,7 @@ class ServiceMachine(Executor):
             return None
         seq, is_confirmed = snapshot.position.seq, self.outputs.logged >= snapshot.logged + len(snapshot.pending.seqs)
         is_shared = not (self.log_version or self.settled.seq) or (
-            seq <= self.settled.seq and (self._is_marked or seq == self.stored.seq)
+            seq <= self.settled.seq and (self.is_snapshot_marked or seq == self.stored.seq)
         )
         return snapshot if is_confirmed and is_shared else None
 

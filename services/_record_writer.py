@@ -110,7 +110,8 @@ class RecordWriter:
 
     def _is_due(self, snapshot: ServiceSnapshot) -> bool:
         stored, position = self._machine.stored, snapshot.position
-        if not max(stored.seq, self._uploaded_seq) < position.seq <= self._machine.settled.seq:
+        is_new = max(stored.seq, self._uploaded_seq) < position.seq <= self._machine.settled.seq
+        if not (is_new and self._machine.is_snapshot_marked):
             return False
         allowed_bytes = ((position.time_ns or 0) - stored.time_ns) * STATE_BYTES_PER_S // 10**9
         allowed_bytes = min(allowed_bytes, (position.seq - stored.seq) * STATE_BYTES_PER_SEQ)

@@ -3,6 +3,7 @@
 import math
 import random
 from contextlib import nullcontext
+from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -15,9 +16,12 @@ from seriatim.engine import EVENT, NewOrder, Side, command_body
 from seriatim.errors import ConfigError, ServiceDiverged, ServiceFailed
 from seriatim.recorder.event_log import Events
 from seriatim.recorder.follow.sources import position_after
-from seriatim.schemas import Roles, ServiceStarted
+from seriatim.schemas import Publish, Roles, ServiceMark, ServiceStarted
 from seriatim.services._comparison import compare_outputs
+from seriatim.services._intervals import Intervals
 from seriatim.services._machine import ServiceMachine
+from seriatim.services._record_writer import RecordWriter
+from seriatim.services._records import STATE
 from seriatim.services._timers import STALE_ENTRIES_MIN, Timers
 from tests.dataset.scripted_day import OPEN_NS
 from tests.services.scripted_log import ScriptedLog, pending_payloads
@@ -300,3 +304,22 @@ def test_a_repeating_timer_pauses_while_an_output_is_denied(tmp_path):
     for batch in log.batches(tmp_path, 2):
         machine.apply(*batch)
     assert (machine.outputs.logged, len(machine.outputs)) == (0, 1)
+
+
+@pytest.mark.parametrize("has_mark", [True, False], ids=["at a mark", "of a failed hand-over"])
+def test_a_running_holder_stores_only_a_snapshot_at_which_all_copies_rebuilt_their_sets(tmp_path, has_mark):
+    log = ScriptedLog()
+    log.record(ServiceStarted(logic_version=1, seq=0, outputs=0, from_seq=1, holder=""))
+    log.publish("unrelated")
+    if has_mark:
+        log.record(ServiceMark())
+    machine, sent = ServiceMachine(Alarm(), "s"), []
+    for batch in log.batches(tmp_path):
+        machine.apply(*batch)
+    machine.take_snapshot()
+    machine.settled = machine.progress()
+    sender = SimpleNamespace(is_waiting=False, send_records=lambda records: sent.extend(records) or len(records))
+    writer = RecordWriter(machine, sender, Intervals(10**9, 10**9), [])
+    for _ in range(2):
+        writer.turn(0, log.time_ns)
+    assert any(Publish.wrap(record).payload[2:4] == STATE for record in sent) == has_mark
