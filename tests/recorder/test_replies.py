@@ -57,7 +57,7 @@ def venue(tmp_path: Path, aeron_dir: str) -> Iterator[Venue]:
     venue.config = replace(venue.config, key=b"k" * 32, users=users)
     with venue.recorder() as venue.running, venue.epoch(), ExitStack() as venue.stack:
         venue.log_on(CALLER, "alice", roles=Roles.PUBLISH)
-        venue.log_on(SERVICE, name="service:echo", roles=Roles.PUBLISH)
+        venue.log_on(SERVICE, name="service:echo", roles=Roles.PUBLISH | Roles.ADMINISTER)
         venue.log_on(TRADER, "bob", roles=Roles.TRADE)
         venue.trade(1, venue.running)
         yield venue

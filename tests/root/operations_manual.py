@@ -23,6 +23,7 @@ OWN_TESTS = {
     "growing",
     "disaster-recovery",
     "clocks",
+    "services",
     "separate-processes",
     "separate-recovery",
 }
@@ -30,7 +31,7 @@ OWN_TESTS = {
 
 PROGRAMS = "seriatim|systemctl|docker|runuser|chmod|chown|install|cp|mv|rm|ln|kill|pip|prlimit|sysctl|cpupower"
 QUOTED_COMMAND = re.compile(rf"(?:{PROGRAMS}) .*")
-COMMAND_NAME = re.compile(r"seriatim( (admin|journal|cluster|drill|bench|gateway))?( user)? [a-z]+")
+COMMAND_NAME = re.compile(r"seriatim( (admin|journal|cluster|drill|bench|gateway|service))?( user)? [a-z]+")
 """A command without operands or options, which a sentence only mentions."""
 INDENTED_BLOCK = re.compile(r"^    ```\w+\n.*?^    ```$", re.DOTALL | re.MULTILINE)
 """A block within a numbered step."""
@@ -88,6 +89,12 @@ TESTED_ELSEWHERE = {
     **dict.fromkeys(
         ("seriatim admin funds show", *shell_lines(BLOCK.findall(SECTIONS["security", "Reused names"])[0][1])),
         "gateways/test_reused_names.py::test_one_command_enables_the_owners_that_a_restore_without_records_has_locked",
+    ),
+    "seriatim service retire NAME": (
+        "tools/test_service_commands.py::test_a_service_is_retired_and_admitted_by_its_name_and_user"
+    ),
+    BLOCK.findall(SECTIONS["security", "Rights per topic"])[0][1]: (
+        "cluster/test_topic_settings.py::test_a_command_that_withdraws_the_role_deletes_the_lists_also_from_a_file"
     ),
     "seriatim doctor my-venue": (
         "tools/test_doctor.py::test_a_single_node_is_checked_before_its_start_and_while_it_runs"

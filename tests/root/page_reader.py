@@ -33,7 +33,7 @@ TESTS_TIMEOUT_S = 240
 PYTEST = "env", "PYTEST_DISABLE_PLUGIN_AUTOLOAD=1", "PYTEST_ADDOPTS=-p seriatim", sys.executable, "-m", "pytest"
 """Pytest with only the plugin that a reader has. The others are slow to load."""
 SERVERS = {"node", "driver", "recorder", "marketdata", "gateway", "service", "book", "trades"}
-ONE_SHOT_WORDS = {"--once", "--at", "--since", "--until", "--against", "--help", "key"}
+ONE_SHOT_WORDS = {"--once", "--at", "--since", "--until", "--against", "--help", "key", "list"}
 SILENT_SERVERS = {"book", "trades"}
 """Servers that log no start message."""
 
@@ -95,6 +95,8 @@ def parse(words: list[str]) -> None:
     context = click.Context(cli, info_name="seriatim")
     while isinstance(command, click.Group) and words and not words[0].startswith("-"):
         subcommand = command.get_command(context, words[0])
+        if subcommand is None and any(isinstance(each, click.Argument) for each in command.params):
+            break  # as in `seriatim service MODULE:CLASS`
         assert subcommand is not None, f"there is no command {words[0]!r} of {context.command_path}"
         command, context, words = subcommand, click.Context(subcommand, context, info_name=words[0]), words[1:]
     command.make_parser(context).parse_args(list(words))

@@ -24,6 +24,20 @@ PAGES_NEEDING_A_JOURNAL = {
 }
 """Pages that assume an existing `my-journal` with trades."""
 
+RUNNING_TALLY = """
+```sh
+seriatim node my-journal
+seriatim recorder my-journal my-log
+seriatim service tally.py:Tally
+```
+```python
+from seriatim import Client
+with Client() as client:
+    client.request("add", b"-2")
+```
+"""
+"""The venue that the page about deployments assumes."""
+
 FUNDS_GUIDE = "guides/funds"
 INLINE_COMMAND = re.compile(r"`seriatim ([^`…|]+)`")
 
@@ -44,6 +58,10 @@ def test_the_examples_of_a_page_run_as_shown(page: str, tmp_path: Path):
     with Reader(tmp_path) as reader:
         if page == "guides/customers":
             reader.start_venue(next(iter(blocks(pages()[page].read_text()))).text.splitlines()[0])
+        if page == "operations/services":
+            reader.run(next(block for block in blocks(pages()[page].read_text()) if block.language == "python"))
+            for block in blocks(RUNNING_TALLY):
+                reader.run(block)
         for block in blocks(pages()[page].read_text()):
             reader.run(block)
         reader.stop_servers()
