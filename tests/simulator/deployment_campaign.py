@@ -132,7 +132,14 @@ class Operator:
             self.send(encode("add", b"0", 0, 0))
             self.venue.run(200)
         seq = next((seq for seq, payload in self.inputs() if seq > end_seq and payload == b"0"), 0)
-        self.until(lambda: self.entry().settled_seq >= seq, "an input was not settled")
+
+        def is_settled():
+            if self.entry().settled_seq >= seq:
+                return True
+            self.restart_exited(self.account, 1)  # a copy that lags may exit at a failure that is already skipped
+            return False
+
+        self.until(is_settled, "an input was not settled")
 
         class Wrong(self.account._versions[max(self.account._versions)]):
             def on_message(self, message):
