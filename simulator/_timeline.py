@@ -72,7 +72,8 @@ def _describe(
 def _command(body: bytes) -> str:
     try:
         message = decode(split_origin(body)[0])
-        is_record = isinstance(message, Publish) and not message.topic and message.payload
-        return repr(decode(bytes(message.payload)) if is_record else message)
+        if isinstance(message, Publish) and not message.topic and message.payload:
+            message = decode(bytes(message.payload))  # a service record
+        return repr(message)
     except SeriatimError:
         return f"{len(body)} bytes that are not a valid message"
