@@ -62,6 +62,10 @@ NON_ENGINE_REASONS = {
     R.UNKNOWN_SESSION: "the sequencer checks sessions",
     R.KEY_REUSED: "the sequencer checks idempotency keys",
     R.TOO_MANY_KEYS: "the sequencer checks idempotency keys",
+    R.OUTPUT_NOT_ALLOWED: "the sequencer checks services",
+    R.TOPIC_RESERVED: "the sequencer checks services",
+    R.SERVICE_CONFLICT: "the sequencer checks services",
+    R.TOO_MANY_SERVICES: "the sequencer checks services",
 }
 
 

@@ -24,7 +24,7 @@ from seriatim.sequencer.node.lifecycle import NodeLifecycle
 from tests.tidy.repository import syntax_tree, written
 from tests.waiting import TIMEOUT_S
 
-CONTROL_FLOW = {"Pending", "Rejection", "Stopped", "Terminated", "_Stopped"}
+CONTROL_FLOW = {"Pending", "Rejection", "Reread", "Restart", "Stopped", "Terminated", "_Stopped"}
 """Exceptions that report no error, and that `except SeriatimError` must not intercept."""
 
 

@@ -26,6 +26,7 @@ def test_a_new_interpreter_ignores_the_working_directory(tmp_path: Path, launche
 
 def test_every_other_interpreter_has_a_safe_path():
     sources = [name for name in written(".py") if not name.startswith("tests/") and "start_process(" not in text(name)]
+    sources.remove("src/seriatim/__main__.py")  # it replaces itself with its own command line
     assert [name for name in sources if re.search(r'sys\.executable(?!,\s+"-[PI]")', text(name))] == []
 
 

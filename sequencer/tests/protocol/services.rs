@@ -6,7 +6,8 @@ use crate::publish::reply;
 use crate::snapshots::assert_snapshots_match_replay;
 use engine::event::Event;
 use engine::event::RejectReason::{
-    self, Killed, Malformed, NotAllowed, OutputNotAllowed, ServiceConflict, TopicReserved, UnknownInstrument,
+    self, Killed, Malformed, NotAllowed, OutputNotAllowed, ServiceConflict, TooManyServices, TopicReserved,
+    UnknownInstrument,
 };
 use engine::message;
 use messages::boolean::Boolean;
@@ -15,6 +16,7 @@ use messages::risk_scope::RiskScope;
 use messages::roles::Roles;
 use messages::service_action::ServiceAction::{self, Admit, HandOver, Rename, Retire, Skip};
 use sequencer::ingress::intake::{Attached, Claim, Verdict};
+use sequencer::limits::RESERVED_TOPICS_MAX;
 use sequencer::replica::Replica;
 use sequencer::replica::services::{Service, StoredState};
 use sequencer::session::users::{ALL_ROLES, User};
@@ -247,4 +249,13 @@ fn a_copy_of_an_earlier_release_may_not_send_once_sets_were_rebuilt() {
     assert_eq!([started(1, 0, 0, ""), record(has_sets, b"")].map(|it| venue.send(holder, &it)), [Ok(()); 2]);
     let old = &mut venue.log_on("service:s", PUBLISH);
     assert_eq!(venue.send(old, &message(1)), Err(None));
+}
+
+#[test]
+fn a_service_reserves_a_limited_number_of_topics() {
+    let topics = |count| (0..count).map(|index| format!("{index}\0")).collect::<Vec<_>>().concat();
+    let mut venue = Venue::new();
+    let holder = &mut venue.log_on("service:s", ALL_ROLES);
+    assert_eq!(venue.send(holder, &started(1, 0, 0, &topics(RESERVED_TOPICS_MAX + 1))), Err(Some(TooManyServices)));
+    assert_eq!(venue.send(holder, &started(1, 0, 0, &topics(RESERVED_TOPICS_MAX))), Ok(()));
 }
