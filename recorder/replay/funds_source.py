@@ -6,15 +6,15 @@ from collections.abc import Iterable, Mapping
 from seriatim.client._funds import NAMES_LENGTH
 from seriatim.engine import tenant_owner
 from seriatim.errors import FollowRefused
-from seriatim.recorder.replay.response import Response, chunk_bytes
+from seriatim.recorder.replay.payload_source import PayloadSource
 from seriatim.recorder.replay.table_source import ReadBarrier
-from seriatim.schemas import Boolean, FollowEnd, FundsChunk, FundsRequest, Roles
+from seriatim.schemas import Boolean, FollowEnd, FundsRequest, Roles
 from seriatim.sequencer.replica import Replica
 
 SEES_ALL = Roles.TREASURY | Roles.ADMINISTER | Roles.OBSERVE
 
 
-class FundsSource(Response):
+class FundsSource(PayloadSource):
     """The funds that an authenticated request may see. `roles` has the listed users and the operator.
 
     Raises FollowRefused for an owner that the user cannot log on for.
@@ -23,21 +23,11 @@ class FundsSource(Response):
     def __init__(
         self, replica: Replica, barrier: ReadBarrier, request: FundsRequest, roles: Mapping[str, Roles]
     ) -> None:
-        self._replica, self._barrier, self._request, self._roles = replica, barrier, request, roles
-        self._is_sent = False
+        super().__init__(barrier)
+        self._replica, self._request, self._roles = replica, request, roles
 
-    @property
-    def is_complete(self) -> bool:
-        return self._is_sent
-
-    def messages(self, rows_max: int, last_index: int | None = None) -> list[bytes]:
-        del last_index  # the funds reflect only executed commands
-        if self._is_sent:
-            return []
-        if (wait := self._barrier.pending()) is not None:
-            return self._suspend(wait)
-        self._is_sent = True
-        return chunk_bytes(self._payload(self._owner()), rows_max, FundsChunk)
+    def _read(self) -> bytes:
+        return self._payload(self._owner())
 
     def _payload(self, owner: str | None) -> bytes:
         return funds_payload(self._replica, owner, self._roles)
