@@ -65,6 +65,7 @@ _WIRE_NAMES_BY_MESSAGE: dict[type[sbe.Message], dict[str, str]] = {
     sbe.ReduceOrder: {"quantity": "reduce_qty"},
     sbe.ReportTrade: {"price": "last_px", "quantity": "last_qty"},
     sbe.ReportExecution: {},
+    sbe.SetLastPrice: {"price": "last_px", "uncross_quantity": "uncross_qty"},
 }
 """Replaces `_WIRE_NAMES` for these messages."""
 

@@ -409,6 +409,18 @@ class ReportExecution:
 
 
 @dataclass(frozen=True, slots=True)
+class SetLastPrice:
+    """Sets the last price of an instrument that follows another market, and triggers its stops.
+
+    Up to `uncross_quantity` lots of a crossed book first trade at that price, as in an auction.
+    """
+
+    instrument: int
+    price: int
+    uncross_quantity: int = 0
+
+
+@dataclass(frozen=True, slots=True)
 class SetLimits:
     """Replaces all limits of a session or an account; None disables a limit. A rate limit needs both `rate_interval_ns`
     and `messages_max`.
@@ -480,6 +492,7 @@ Command = (
     | BustTrade
     | ReportTrade
     | ReportExecution
+    | SetLastPrice
     | SetLimits
     | SetPosition
     | NameAccount

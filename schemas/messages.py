@@ -190,6 +190,7 @@ __all__ = [
     "SetInstrumentRules",
     "SetInstrumentRulesExtended",
     "SetKillSwitch",
+    "SetLastPrice",
     "SetLimits",
     "SetNumbers",
     "SetPhase",
@@ -3155,6 +3156,20 @@ class ReportExecution(Message, schema=SCHEMA, template_id=142, block_length=16):
         self._build(orig_cl_ord_id, quantity)
 
 
+class SetLastPrice(Message, schema=SCHEMA, template_id=143, block_length=20):
+    """Sets the last price of an instrument that follows another market, and triggers its stops."""
+
+    __slots__ = ()
+
+    last_px = Field(INT64, at=0, id=31)  # In ticks of the instrument.
+    # up to this much of a crossed book first trades at that price, as in an auction
+    uncross_qty = Field(INT64, at=8, id=10820)
+    instrument = Field(UINT32, at=16, id=48)
+
+    def __init__(self, *, last_px: int, uncross_qty: int, instrument: int) -> None:
+        self._build(last_px, uncross_qty, instrument)
+
+
 class FixSessionsRequest(Message, schema=SCHEMA, template_id=150, block_length=56):
     """Requests the FIX sessions that the user may log on to. Sent in response to the replay service's Challenge."""
 
@@ -3967,6 +3982,7 @@ TEMPLATES: Mapping[int, type[Message]] = {
     Publish.TEMPLATE_ID: Publish,
     ReportTrade.TEMPLATE_ID: ReportTrade,
     ReportExecution.TEMPLATE_ID: ReportExecution,
+    SetLastPrice.TEMPLATE_ID: SetLastPrice,
     FixSessionsRequest.TEMPLATE_ID: FixSessionsRequest,
     StateQuery.TEMPLATE_ID: StateQuery,
     StateReport.TEMPLATE_ID: StateReport,

@@ -617,6 +617,11 @@
         <field name="origClOrdId" id="41" type="ClOrdId"/>
         <field name="quantity" id="32" type="QuantityLots" description="quantity to remove"/>
     </sbe:message>
+    <sbe:message name="SetLastPrice" id="143" sinceVersion="8" description="Sets the last price of an instrument that follows another market, and triggers its stops.">
+        <field name="lastPx" id="31" type="PriceTicks"/>
+        <field name="uncrossQty" id="10820" type="QuantityLots" description="up to this much of a crossed book first trades at that price, as in an auction"/>
+        <field name="instrument" id="48" type="InstrumentId"/>
+    </sbe:message>
     <sbe:message name="SetCustomerStatus" id="170" sinceVersion="8" description="Opens, freezes, unfreezes or closes a customer.">
         <field name="customer" id="10601" type="UserName"/>
         <field name="action" id="10602" type="CustomerAction"/>

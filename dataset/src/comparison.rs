@@ -10,7 +10,7 @@ use engine::order_state::trade_id;
 use engine::rows::EventRow;
 use messages::{
     ReadBuf, administered_codec, bust_trade_codec, cancel_order_extended_codec, open_session_codec, publish_codec,
-    rejected_codec, replace_order_extended_codec, trade_busted_codec,
+    rejected_codec, replace_order_extended_codec, set_last_price_codec, trade_busted_codec,
 };
 use sequencer::log::block::{BlockError, SealedBlock, split};
 use sequencer::log::frame::{CommandFrame, MESSAGE_HEADER_BYTES, MessageHeader, SequencedFrame};
@@ -24,7 +24,8 @@ use std::hash::{BuildHasher, RandomState};
 pub enum Relation {
     /// Copies of one log: until they differ, every command and event is identical, stamps and ids included.
     Copies,
-    /// Separate logs: seqs, times, ids, gateway fields, probes, and the node's commands without events do not count.
+    /// Separate logs: seqs, times, ids, gateway fields, probes, last prices without an effect, and the node's commands without
+    /// events do not count.
     Separate,
 }
 
@@ -142,7 +143,8 @@ impl Comparison {
                 events = later;
                 self.logs[side].newest_session = self.logs[side].newest_session.max(opened_session(&frame.command));
                 let is_idle = frame.command.sender() == 0 && own.is_empty()
-                    || Publish::read(frame.command.body).is_some_and(|message| message.is_probe());
+                    || Publish::read(frame.command.body).is_some_and(|message| message.is_probe())
+                    || own.len() == 1 && frame.command.template() == set_last_price_codec::SBE_TEMPLATE_ID;
                 let is_compared = self.relation == Relation::Copies || !is_idle;
                 if frame.seq >= first_seq && is_compared {
                     self.add_command(side, &frame);

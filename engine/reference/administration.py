@@ -1,11 +1,13 @@
 """Operator commands on instruments and trades."""
 
-from seriatim.engine.commands import BustTrade, Instrument, ReportTrade, SetInstrumentRules
+from seriatim.engine.commands import BustTrade, Instrument, ReportTrade, SetInstrumentRules, SetLastPrice
 from seriatim.engine.events import Administered, BustedParty, Filled, InstrumentDefined, Party, TradeBusted
 from seriatim.engine.reference import wallets
+from seriatim.engine.reference.auction import uncross_at
 from seriatim.engine.reference.cancelling import cancel
 from seriatim.engine.reference.extensions import count_bust
 from seriatim.engine.reference.risk import update_positions
+from seriatim.engine.reference.stops import StopCascadeTask
 from seriatim.engine.state.engine_state import Book, EngineState, Trade
 from seriatim.engine.state.enum_sets import is_member
 from seriatim.engine.state.limits import (
@@ -16,6 +18,7 @@ from seriatim.engine.state.limits import (
     TRADES_RETAINED,
 )
 from seriatim.engine.state.rejection import check
+from seriatim.engine.state.task import start_task
 from seriatim.engine.state.validation import is_valid_instrument, is_valid_rules, sizes_of
 from seriatim.schemas import CancelReason, Liquidity, OptionalSide, RejectReason, Side, TradeKind
 
@@ -75,6 +78,18 @@ def report(state: EngineState, session: int, command: ReportTrade) -> None:
     state.trades.append(Trade(state.last_trade_id, *terms, *parties, kind=command.kind, price_offset=offset))
     state.emit(Administered(141, instrument, session))  # template id of ReportTrade
     state.emit(Filled(Party(0, 0, 0, 0), None, price, quantity, instrument, side, liquidity, state.last_trade_id))
+
+
+def set_last_price(state: EngineState, session: int, command: SetLastPrice) -> None:
+    """Trade the orders that cross at the price, make it the last price, and trigger the stops that it reaches."""
+    book = state.listed_book(command.instrument)
+    check(1 <= command.price <= PRICE_MAX, RejectReason.INVALID_PRICE)
+    check(0 <= command.uncross_quantity <= QUANTITY_MAX, RejectReason.INVALID_QUANTITY)
+    state.emit(Administered(143, command.instrument, session))  # template id of SetLastPrice
+    if command.uncross_quantity:
+        uncross_at(state, command.instrument, session, command.price, command.uncross_quantity)
+    book.last = command.price
+    start_task(state, StopCascadeTask(command.instrument))
 
 
 def bust(state: EngineState, command: BustTrade) -> None:

@@ -74,6 +74,20 @@ def indicative(state: EngineState, instrument: int) -> tuple[int, int, int] | No
 
 def uncross(state: EngineState, instrument: int, session: int) -> None:
     """Uncross the book if it is crossed."""
+    _cancel_expired(state, instrument)
+    if (result := indicative(state, instrument)) is not None:
+        price, volume, _surplus = result
+        _trade(state, instrument, session, price, volume)
+
+
+def uncross_at(state: EngineState, instrument: int, session: int, price: int, volume_max: int) -> None:
+    """Trade up to `volume_max` lots of a crossed book at a given price."""
+    _cancel_expired(state, instrument)
+    if volume := min(volume_max, *(_lots(queue(state, instrument, side), price) for side in (Side.BUY, Side.SELL))):
+        _trade(state, instrument, session, price, volume)
+
+
+def _cancel_expired(state: EngineState, instrument: int) -> None:
     buys, sells = queue(state, instrument, Side.BUY), queue(state, instrument, Side.SELL)
     if not candidates(buys, sells):
         return
@@ -84,28 +98,24 @@ def uncross(state: EngineState, instrument: int, session: int) -> None:
     for order in sorted(affected, key=lambda order: order.order_id):
         if state.is_expired(order):
             cancel_expired(state, order)
-    result = indicative(state, instrument)
-    if result is None:
-        return
-    price, volume, _surplus = result
+
+
+def _trade(state: EngineState, instrument: int, session: int, price: int, volume: int) -> None:
     state.emit(Uncrossed(instrument, price, volume, session))
     shown = {order.order_id: order.shown for order in state.resting(instrument)}
-    traded = allocate(state, instrument, price)
-    for order in sorted(traded, key=lambda order: order.order_id):
+    traded = allocate(state, instrument, price, volume)
+    for order in sorted(traded, key=lambda order: order.side):
         order.show_slice()
         if order.display is not None and order.leaves and order.shown != shown[order.order_id]:
             emit_refreshed(state, order)
 
 
-def allocate(state: EngineState, instrument: int, price: int) -> list[Order]:
-    """Match buys and sells in priority order while both are executable. Return each order that traded, once."""
+def allocate(state: EngineState, instrument: int, price: int, volume: int) -> list[Order]:
+    """Match buys and sells in priority order until `volume` has traded. Return each order that traded, once."""
     traded: dict[int, Order] = {}
-    while True:
-        buys, sells = queue(state, instrument, Side.BUY), queue(state, instrument, Side.SELL)
-        if not buys or not sells or not within(Side.BUY, price, buys[0].price):
-            return list(traded.values())
-        if not within(Side.SELL, price, sells[0].price):
-            return list(traded.values())
-        buy, sell = buys[0], sells[0]
-        fill(state, (buy, sell), price, min(buy.leaves, sell.leaves), Liquidity.AUCTION)
+    while volume:
+        buy, sell = queue(state, instrument, Side.BUY)[0], queue(state, instrument, Side.SELL)[0]
+        fill(state, (buy, sell), price, lots := min(buy.leaves, sell.leaves, volume), Liquidity.AUCTION)
         traded |= {buy.order_id: buy, sell.order_id: sell}
+        volume -= lots
+    return list(traded.values())

@@ -26,6 +26,7 @@ from seriatim.engine.commands import (
     SetHalt,
     SetInstrumentRules,
     SetKillSwitch,
+    SetLastPrice,
     SetLimits,
     SetPhase,
     SetPosition,
@@ -87,7 +88,7 @@ LAYOUTS_FROM_V8 |= {
     165: "<16sQQB",
     166: "<16sQ16s16s16sIIQqb",
 }
-LAYOUTS_FROM_V9 = LAYOUTS_FROM_V8 | {170: "<16sB", 171: "<16s32sIIB", 172: "<16s32s", 173: "<16s16s16sQB"}
+LAYOUTS_FROM_V9 = LAYOUTS_FROM_V8 | {143: "<qqI", 170: "<16sB", 171: "<16s32sIIB", 172: "<16s32s", 173: "<16s16s16sQB"}
 LAYOUTS_FROM_V9 |= {180: "<Iqqqqqqqq", 188: "<16s32s"}
 
 
@@ -206,6 +207,7 @@ BUILDERS: dict[int, Callable[..., Command]] = {
     118: DelistInstrument,
     141: lambda price, lots, book, side, kind, offset: ReportTrade(book, price, lots, kind, side, offset),
     142: ReportExecution,
+    143: lambda price, lots, book: SetLastPrice(book, price, lots),
     160: lambda name, decimals: Asset(name_of(name), decimals),
     161: funded_instrument,
     162: set_fees,

@@ -28,6 +28,7 @@ from seriatim.engine.commands import (
     SetHalt,
     SetInstrumentRules,
     SetKillSwitch,
+    SetLastPrice,
     SetLimits,
     SetPhase,
     SetPosition,
@@ -307,6 +308,8 @@ def _dispatch(state: EngineState, session: int, command: Command, template: int,
             cancelling.reduce(state, state.find(session, orig_cl_ord_id), quantity, CancelReason.EXECUTED)
         case ReportTrade():
             administration.report(state, session, command)
+        case SetLastPrice():
+            administration.set_last_price(state, session, command)
         case ReplaceOrder():
             replace(state, resolve_order(state, session, command), command, extended=template == REPLACE_EXTENDED)
         case MassCancel():

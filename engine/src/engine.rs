@@ -184,6 +184,11 @@ impl Engine {
         self.books.find(id).map(|book| self.phases.of(book))
     }
 
+    /// Returns true if any stop order waits for its price.
+    pub fn has_stops(&self) -> bool {
+        self.books.specials.has_stops()
+    }
+
     /// Returns all instruments by ascending id.
     pub fn instruments(&self) -> impl Iterator<Item = &Instrument> {
         self.books.in_order().map(|book| self.books.terms(book))

@@ -4,8 +4,9 @@
 use crate::book::prefetcher::LOOKAHEAD;
 use crate::engine::Engine;
 use crate::logic::{
-    CUSTOMERS, EXTENSIONS, FUNDS, GENERATIONS, GRACE_PERIODS, LIFE_CYCLES, LOGIC_VERSION, LOGIC_VERSION_MIN,
-    ORDER_ADDRESSING, ORDER_MINIMUMS, OWNER_CAPACITY, OWNERSHIP, REPORTED_TRADES, USER_STATUS, VENUE_CONTROLS,
+    CUSTOMERS, EXTENSIONS, FUNDS, GENERATIONS, GRACE_PERIODS, LAST_PRICES, LIFE_CYCLES, LOGIC_VERSION,
+    LOGIC_VERSION_MIN, ORDER_ADDRESSING, ORDER_MINIMUMS, OWNER_CAPACITY, OWNERSHIP, REPORTED_TRADES, USER_STATUS,
+    VENUE_CONTROLS,
 };
 use crate::protocol::command::{CancelOrder, Command, PrefetchHint};
 use crate::protocol::decode::{Rejection, decode, decode_cancel};
@@ -193,6 +194,9 @@ impl Engine {
             Command::ReportTrade(_) | Command::ReportExecution(_) if self.logic_version < REPORTED_TRADES => {
                 return self.reject(session, &Rejection::unknown(command.template()), events);
             }
+            Command::SetLastPrice(_) if self.logic_version < LAST_PRICES => {
+                return self.reject(session, &Rejection::unknown(command.template()), events);
+            }
             Command::SetInstrumentRulesExtended(..) if self.logic_version < ORDER_MINIMUMS => {
                 return self.reject(session, &Rejection::unknown(command.template()), events);
             }
@@ -285,6 +289,7 @@ impl Engine {
             Command::BustTrade(bust) => self.bust_trade(bust, events),
             Command::ReportTrade(report) => self.report_trade(session, report, events),
             Command::ReportExecution(reduce) => self.reduce(session, reduce, CancelReason::Executed, events),
+            Command::SetLastPrice(set) => self.set_last_price(session, set, events),
             Command::SetLimits(limits) => self.set_limits(session, limits, events),
             Command::NameAccount(owner, name) => self.name_account(session, *owner, name, events),
             Command::SetPosition(position) => self.set_position(session, position, events),

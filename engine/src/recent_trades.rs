@@ -53,7 +53,7 @@ impl Engine {
         (self.trades.count_after(trade_id)? < TRADES_KEPT as u64).then(|| self.busts.trade(trade_id))
     }
 
-    /// Returns the price of an instrument's last matched trade, even if that was busted.
+    /// Returns the price of an instrument's last matched trade, even if that was busted, or a later `SetLastPrice`.
     pub fn last_price(&self, instrument: u32) -> Option<i64> {
         self.trades.last_price(self.books.find(instrument)?)
     }

@@ -293,6 +293,7 @@ SAMPLES: list[Message] = [
         price_offset=-50,
     ),
     bus.ReportExecution(orig_cl_ord_id=11, quantity=40),
+    bus.SetLastPrice(last_px=58_562, uncross_qty=40, instrument=7),
     bus.SetUserStatus(user="desk", session=9, action=bus.UserAction.KILL),
     bus.EventRecord(
         index=77,

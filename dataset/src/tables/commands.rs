@@ -135,6 +135,10 @@ fn scope_of(command: &CommandFrame, replica: &Replica) -> Order {
             (scope.price, scope.quantity) = (Some(report.price).into(), Some(report.quantity).into());
             Some(report.instrument)
         }
+        Some(Ok(Command::SetLastPrice(set))) => {
+            scope.price = Some(set.price).into();
+            Some(set.instrument)
+        }
         Some(Ok(Command::DefineInstrument(instrument))) => Some(instrument.id),
         Some(Ok(Command::Funds(FundsCommand::DefineInstrument(funded)))) => Some(funded.terms.id),
         Some(Ok(Command::Funds(FundsCommand::SetFees(set)))) => set.instrument,

@@ -121,6 +121,17 @@ pub struct ReportTrade {
     pub price_offset: i8,
 }
 
+/// Sets the last price of an instrument that follows another market, and triggers its stops.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SetLastPrice {
+    /// Instrument id.
+    pub instrument: u32,
+    /// Price in ticks.
+    pub price: i64,
+    /// Up to this many lots of a crossed book first trade at `price`, as in an auction.
+    pub uncross_quantity: i64,
+}
+
 /// Replaces all risk limits of a session or an account. An absent value disables that limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SetLimits {

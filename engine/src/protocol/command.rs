@@ -12,8 +12,8 @@ use messages::{
     configure_session_codec, define_instrument_codec, delist_instrument_codec, drop_copy_codec, mass_cancel_codec,
     new_order_codec, new_order_extended_codec, reduce_order_codec, replace_order_codec, replace_order_extended_codec,
     report_execution_codec, report_trade_codec, schedule_phase_codec, set_halt_codec, set_instrument_rules_codec,
-    set_instrument_rules_extended_codec, set_kill_switch_codec, set_limits_codec, set_phase_codec, set_position_codec,
-    set_user_status_codec,
+    set_instrument_rules_extended_codec, set_kill_switch_codec, set_last_price_codec, set_limits_codec,
+    set_phase_codec, set_position_codec, set_user_status_codec,
 };
 pub use messages::{
     exec_inst::ExecInst, optional_side::OptionalSide, ord_type::OrdType, self_trade_prevention::SelfTradePrevention,
@@ -69,6 +69,8 @@ pub enum Command {
     ReportTrade(ReportTrade),
     /// Reduces a live order by its part in a reported trade.
     ReportExecution(ReduceOrder),
+    /// Sets the last price.
+    SetLastPrice(SetLastPrice),
     /// Sets the risk limits of a session or an account.
     SetLimits(SetLimits),
     /// Sets the position of a session or an account.
@@ -136,6 +138,7 @@ impl Command {
             Self::BustTrade(_) => bust_trade_codec::SBE_TEMPLATE_ID,
             Self::ReportTrade(_) => report_trade_codec::SBE_TEMPLATE_ID,
             Self::ReportExecution(_) => report_execution_codec::SBE_TEMPLATE_ID,
+            Self::SetLastPrice(_) => set_last_price_codec::SBE_TEMPLATE_ID,
             Self::SetLimits(_) => set_limits_codec::SBE_TEMPLATE_ID,
             Self::NameAccount(..) => messages::name_account_codec::SBE_TEMPLATE_ID,
             Self::SetPosition(_) => set_position_codec::SBE_TEMPLATE_ID,
@@ -160,6 +163,7 @@ impl Command {
                     | Self::Funds(_)
                     | Self::ReportTrade(_)
                     | Self::ReportExecution(_)
+                    | Self::SetLastPrice(_)
             )
     }
 }
@@ -192,6 +196,12 @@ pub struct ExtendedOrder {
     pub order: NewOrder,
     /// The optional attributes.
     pub attributes: Attributes,
+}
+
+impl From<NewOrder> for ExtendedOrder {
+    fn from(order: NewOrder) -> Self {
+        Self { order, attributes: Attributes::NONE }
+    }
 }
 
 impl From<ExtendedOrder> for Command {

@@ -8,8 +8,8 @@ use messages::{
     delist_instrument_codec, drop_copy_codec, mass_cancel_codec, message_header_codec, new_order_codec,
     new_order_extended_codec, reduce_order_codec, replace_order_codec, replace_order_extended_codec,
     report_execution_codec, report_trade_codec, schedule_phase_codec, set_halt_codec, set_instrument_rules_codec,
-    set_instrument_rules_extended_codec, set_kill_switch_codec, set_limits_codec, set_phase_codec, set_position_codec,
-    set_user_status_codec,
+    set_instrument_rules_extended_codec, set_kill_switch_codec, set_last_price_codec, set_limits_codec,
+    set_phase_codec, set_position_codec, set_user_status_codec,
 };
 
 /// A message whose length has been checked.
@@ -225,6 +225,12 @@ impl<'a> Fields<'a> {
     pub fn report_execution(&self) -> ReduceOrder {
         let message = wrap!(report_execution_codec::ReportExecutionDecoder, self);
         ReduceOrder { orig_cl_ord_id: message.orig_cl_ord_id(), quantity: message.quantity() }
+    }
+
+    pub fn set_last_price(&self) -> SetLastPrice {
+        let message = wrap!(set_last_price_codec::SetLastPriceDecoder, self);
+        let (instrument, price) = (message.instrument(), message.last_px());
+        SetLastPrice { instrument, price, uncross_quantity: message.uncross_qty() }
     }
 
     pub fn set_limits(&self) -> SetLimits {

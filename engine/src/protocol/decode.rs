@@ -1,7 +1,7 @@
 //! Decodes commands. Lengths are checked here, because the generated decoders trust them; values are validated later.
 
 use crate::logic::{
-    CUSTOMERS, EXTENSIONS, FUNDS, HALTS, ORDER_ADDRESSING, ORDER_MINIMUMS, REPORTED_TRADES, VENUE_CONTROLS,
+    CUSTOMERS, EXTENSIONS, FUNDS, HALTS, LAST_PRICES, ORDER_ADDRESSING, ORDER_MINIMUMS, REPORTED_TRADES, VENUE_CONTROLS,
 };
 use crate::protocol::command::{CalendarCommand, CancelOrder, Command, CustomerCommand, FundsCommand};
 use crate::protocol::command_fields::Fields;
@@ -14,8 +14,8 @@ use messages::{
     delist_instrument_codec, drop_copy_codec, mass_cancel_codec, message_header_codec, new_order_codec,
     new_order_extended_codec, reduce_order_codec, replace_order_codec, replace_order_extended_codec,
     report_execution_codec, report_trade_codec, schedule_phase_codec, set_halt_codec, set_instrument_rules_codec,
-    set_instrument_rules_extended_codec, set_kill_switch_codec, set_limits_codec, set_phase_codec, set_position_codec,
-    set_user_status_codec, transfer_codec,
+    set_instrument_rules_extended_codec, set_kill_switch_codec, set_last_price_codec, set_limits_codec,
+    set_phase_codec, set_position_codec, set_user_status_codec, transfer_codec,
 };
 
 /// Block length of `MassCancel` in schema versions 0 and 1, without an account.
@@ -134,6 +134,7 @@ fn decode_extended(template: u16, fields: &Fields) -> Command {
         bust_trade_codec::SBE_TEMPLATE_ID => Command::BustTrade(fields.bust_trade()),
         report_trade_codec::SBE_TEMPLATE_ID => Command::ReportTrade(fields.report_trade()),
         report_execution_codec::SBE_TEMPLATE_ID => Command::ReportExecution(fields.report_execution()),
+        set_last_price_codec::SBE_TEMPLATE_ID => Command::SetLastPrice(fields.set_last_price()),
         name_account_codec::SBE_TEMPLATE_ID => fields.name_account(),
         set_limits_codec::SBE_TEMPLATE_ID => Command::SetLimits(fields.set_limits()),
         set_position_codec::SBE_TEMPLATE_ID => Command::SetPosition(fields.set_position()),
@@ -183,6 +184,7 @@ fn block_min(template: u16, logic_version: u32) -> Option<u16> {
         report_execution_codec::SBE_TEMPLATE_ID if logic_version >= REPORTED_TRADES => {
             report_execution_codec::SBE_BLOCK_LENGTH
         }
+        set_last_price_codec::SBE_TEMPLATE_ID if logic_version >= LAST_PRICES => set_last_price_codec::SBE_BLOCK_LENGTH,
         define_asset_codec::SBE_TEMPLATE_ID.. if logic_version >= FUNDS => FundsCommand::block_length(template)?,
         _ => return CalendarCommand::block_length(template),
     })

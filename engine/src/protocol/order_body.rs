@@ -41,6 +41,9 @@ pub fn encode_order_command(command: &Command, buffer: &mut [u8]) -> usize {
                 message.orig_cl_ord_id(reduce.orig_cl_ord_id).quantity(reduce.quantity)
             })
         }
+        Command::SetLastPrice(set) => message!(set_last_price_codec::SetLastPriceEncoder, buffer, |message| {
+            message.last_px(set.price).uncross_qty(set.uncross_quantity).instrument(set.instrument)
+        }),
         _ => unreachable!("not an order command"),
     }
 }

@@ -27,7 +27,26 @@ impl Engine {
             return;
         }
         self.cancel_expired(book, events);
-        let Some(Uncross { price, volume, .. }) = self.uncross_of(book) else { return };
+        if let Some(Uncross { price, volume, .. }) = self.uncross_of(book) {
+            self.trade_auction(session, book, price, volume, events);
+        }
+    }
+
+    /// Trades up to `volume_max` lots of a crossed book at a given price.
+    pub(super) fn uncross_at(&mut self, session: u32, book: u32, price: i64, volume_max: i64, events: &mut Vec<Event>) {
+        if !self.books.is_crossed(book) {
+            return;
+        }
+        self.cancel_expired(book, events);
+        let [bids, asks] = [Side::Buy, Side::Sell].map(|side| self.books.crossing(ladder_of(book, side), self.time_ns));
+        let demand: i64 = bids.iter().filter(|bid| bid.0 >= price).map(|bid| bid.1).sum();
+        let supply: i64 = asks.iter().filter(|ask| ask.0 <= price).map(|ask| ask.1).sum();
+        if let volume @ 1.. = volume_max.min(demand).min(supply) {
+            self.trade_auction(session, book, price, volume, events);
+        }
+    }
+
+    fn trade_auction(&mut self, session: u32, book: u32, price: i64, volume: i64, events: &mut Vec<Event>) {
         let instrument = self.books.terms(book).id;
         self.sink(events).emit(Event::Uncrossed(Uncrossed { instrument, price, volume, session }));
         let (books, mut reporter) = self.books_and_reporter(events);
@@ -90,7 +109,7 @@ impl Books {
         let [buys, sells] = [Side::Buy, Side::Sell].map(|side| ladder_of(book, side));
         while volume > 0 {
             let [buy, sell] = [buys, sells].map(|ladder| self.ladders[self.ladders.best(ladder)].head);
-            let quantity = self.orders[buy].leaves.min(self.orders[sell].leaves);
+            let quantity = self.orders[buy].leaves.min(self.orders[sell].leaves).min(volume);
             let instrument = self.ladders.instrument(buys);
             let mut taker = self.taker_for(buy, buys, reporter.funds.is_funded(book));
             let mut fill = taker.fill(&mut self.orders[sell], price, quantity, instrument);

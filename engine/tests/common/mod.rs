@@ -300,6 +300,11 @@ impl Random {
                 kind: (self.below(5) as u8).into(),
                 price_offset: self.choose(&[0, -50, 51]),
             }),
+            4 if self.below(2) == 0 => Command::SetLastPrice(SetLastPrice {
+                instrument,
+                price: 97 + self.below(7) as i64,
+                uncross_quantity: self.choose(&[0, 1, 7, 900, -1]),
+            }),
             4 => Command::BustTrade(BustTrade { trade_id: 1 + self.below(60) }),
             5 => Command::SetInstrumentRules(SetInstrumentRules {
                 instrument,

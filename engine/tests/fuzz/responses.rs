@@ -38,6 +38,10 @@ pub fn are_valid(session: u32, command: &Command, events: &[Event]) -> bool {
         Command::ReportTrade(_) => {
             matches!(events, [Event::Administered(_), Event::Filled(fill)] if fill.is_reported())
         }
+        Command::SetLastPrice(_) => {
+            events.first().is_some_and(is_administered)
+                && events[1..].iter().all(|event| matches!(event, Event::Uncrossed(_)) || is_matching_event(event))
+        }
         Command::ReportExecution(_) => {
             only(|event| matches!(event, Event::Reduced(_)) || is_cancelled(event, CancelReason::Executed))
         }

@@ -398,6 +398,9 @@ fn administration() -> Vec<Vector> {
         vector!(report_execution_codec::ReportExecution, ReportExecutionEncoder, ReportExecutionDecoder, {
             orig_cl_ord_id: 11, quantity: 40,
         }),
+        vector!(set_last_price_codec::SetLastPrice, SetLastPriceEncoder, SetLastPriceDecoder, {
+            last_px: 58_562, uncross_qty: 40, instrument: 7,
+        }),
         vector!(set_user_status_codec::SetUserStatus, SetUserStatusEncoder, SetUserStatusDecoder, {
             user: b"desk\0\0\0\0\0\0\0\0\0\0\0\0", session: 9, action: seriatim::user_action::UserAction::Kill,
         }),

@@ -165,6 +165,7 @@ pub mod set_halt_codec;
 pub mod set_instrument_rules_codec;
 pub mod set_instrument_rules_extended_codec;
 pub mod set_kill_switch_codec;
+pub mod set_last_price_codec;
 pub mod set_limits_codec;
 pub mod set_numbers_codec;
 pub mod set_phase_codec;

@@ -3,7 +3,8 @@
 use crate::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader};
 use engine::command::{CalendarCommand, SecretDigest};
 use engine::logic::{
-    CALENDARS, CUSTOMERS, FUNDS, HALTS, LIFE_CYCLES, ORDER_ADDRESSING, ORDER_MINIMUMS, REPORTED_TRADES, USER_STATUS,
+    CALENDARS, CUSTOMERS, FUNDS, HALTS, LAST_PRICES, LIFE_CYCLES, ORDER_ADDRESSING, ORDER_MINIMUMS, REPORTED_TRADES,
+    USER_STATUS,
 };
 use messages::assigned_kind::AssignedKind;
 use messages::roles::Roles;
@@ -12,7 +13,7 @@ use messages::{
     delist_instrument_codec, deposit_codec, drop_copy_codec, list_client_codec, new_order_codec, open_session_codec,
     replace_order_extended_codec, report_execution_codec, report_trade_codec, revoke_key_codec,
     set_customer_status_codec, set_fees_codec, set_halt_codec, set_instrument_rules_extended_codec,
-    set_kill_switch_codec, set_user_status_codec, transfer_codec,
+    set_kill_switch_codec, set_last_price_codec, set_user_status_codec, transfer_codec,
 };
 use std::collections::BTreeMap;
 
@@ -117,6 +118,7 @@ pub fn is_allowed(roles: Roles, template: u16, logic_version: u32) -> bool {
         {
             roles.get_administer()
         }
+        set_last_price_codec::SBE_TEMPLATE_ID if logic_version >= LAST_PRICES => roles.get_administer(),
         set_customer_status_codec::SBE_TEMPLATE_ID..=revoke_key_codec::SBE_TEMPLATE_ID
             if logic_version >= CUSTOMERS =>
         {

@@ -10,6 +10,7 @@ from seriatim.engine import (
     FieldOutOfRangeError,
     ReportExecution,
     ReportTrade,
+    SetLastPrice,
     Side,
     TradeKind,
     TradingPhase,
@@ -64,3 +65,39 @@ def test_logic_version_7_has_no_reports(new_harness: Callable[..., EngineHarness
     harness.do(ReportTrade(1, 100, 1))
     with pytest.raises(FieldOutOfRangeError):
         harness.engine.follow_logic(7)
+
+
+def test_a_last_price_triggers_stops_without_a_trade(harness: EngineHarness):
+    harness.sell(1, 5, 103)
+    harness.buy(2, 2, stop_price=102)
+    assert harness.do(SetLastPrice(1, 101)) == ["done: 143 for 1"]
+    assert harness.book(Side.SELL) == [(103, 5)]
+    harness.do(SetLastPrice(1, 102))
+    assert harness.book(Side.SELL) == [(103, 3)]
+
+
+@pytest.mark.parametrize(
+    ("price", "quantity", "bids", "asks"),
+    [
+        (100, 4, [(105, 1), (100, 5)], [(95, 4)]),
+        (100, 99, [(100, 2)], []),
+        (101, 99, [(100, 5)], [(95, 3)]),
+        (106, 99, [(105, 5), (100, 5)], [(95, 8)]),
+    ],
+)
+def test_a_crossed_book_trades_at_a_given_price(
+    harness: EngineHarness, price: int, quantity: int, bids: list[tuple], asks: list[tuple]
+):
+    harness.phase(TradingPhase.PRE_OPEN)
+    harness.buy(1, 5, 100)
+    harness.buy(2, 5, 105)
+    harness.sell(3, 8, 95)
+    harness.do(SetLastPrice(1, price, quantity))
+    assert (harness.book(Side.BUY), harness.book(Side.SELL)) == (bids, asks)
+
+
+def test_an_invalid_last_price_is_rejected(harness: EngineHarness, new_harness: Callable[..., EngineHarness]):
+    assert harness.do(SetLastPrice(3, 100)) == ["rejected: UNKNOWN_INSTRUMENT"]
+    assert harness.do(SetLastPrice(1, 0)) == ["rejected: INVALID_PRICE"]
+    assert harness.do(SetLastPrice(1, 100, -1)) == ["rejected: INVALID_QUANTITY"]
+    assert new_harness(logic_version=8).do(SetLastPrice(1, 100)) == ["rejected: UNKNOWN_COMMAND"]
