@@ -44,11 +44,12 @@ class RecordedVenue:
             raise ConfigError(f"there is no command in this range of {source}, so there is nothing to backtest")
         start_ns = max(source.since_ns or source.time_of(first_seq), source.start_ns)
         self.end_ns = min(source.until_ns or source.time_of(source.last_seq), source.end.time_ns)
+        self._next_ns = source.time_of(source.last_seq + 1) if source.last_seq + 1 < source.end.next_seq else None
         unwatched = source.between()
         unwatched.on_progress = None
         with unwatched.replica_at(source.last_seq) as last, NamedTemporaryFile(dir=journal.folder) as spool:
             table = InstrumentTable.from_listings(last.linked_listings())
-            ids = _selected_ids(source, table, symbols)
+            ids = _selected_ids(table, symbols)
             retired = InstrumentTable.from_listings(self._replica.linked_listings()).retired
             if table.retired.keys() != retired.keys():
                 retired = instruments_at(unwatched, first_seq - 1).retired
@@ -80,9 +81,11 @@ class RecordedVenue:
         host = self.host
         while host.needs_blocks():
             if (run := next(self._runs, None)) is None:
+                self._player.finish(self._next_ns)
                 host.end_recording()
             else:
-                host.feed(self._player, self._replica.release(), run.data)
+                self._player.apply(self._replica.release(), run.data)
+            host.feed(self._player)
         if self._store_blocks() and host.state().seq >= self._journal.next_snapshot_seq:
             self._journal.add_snapshot(*self._snapshot())
         if host.take_stuck():
@@ -125,11 +128,9 @@ class RecordedVenue:
         return state
 
 
-def _selected_ids(source: JournalRange, table: InstrumentTable, symbols: Sequence[str]) -> list[int]:
+def _selected_ids(table: InstrumentTable, symbols: Sequence[str]) -> list[int]:
     """All ids that the instruments with these symbols have had; those of every instrument if there is no symbol."""
     latest = current_ids(table)
-    if not latest:
-        raise ConfigError(f"{source} has no instrument, so there is nothing to backtest")
     wanted = {latest[terms.id] for symbol in symbols for terms in table.history(symbol) or [table[symbol]]}
     return sorted(each for each in latest if not symbols or latest[each] in wanted)
 

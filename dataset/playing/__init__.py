@@ -1,1 +1,1 @@
-"""Plays a journal into a live venue. `dataset/src/play.rs` turns the recorded events into commands."""
+"""Plays a journal into a live venue. `dataset/src/play/` turns the recorded events into commands."""

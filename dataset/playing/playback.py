@@ -16,10 +16,10 @@ from seriatim.dataset.identity import instruments_at
 from seriatim.dataset.playing.targets import find_targets
 from seriatim.dataset.source import JournalRange
 from seriatim.dataset.times import SECOND_NS
-from seriatim.engine import COMMAND, EventKind, InstrumentTable, MassCancel
+from seriatim.engine import COMMAND, EventKind, InstrumentTable, MassCancel, SetLastPrice
 from seriatim.engine.reasons import reject_text
 from seriatim.errors import CommandRejected, ConfigError, NoAnswer, SeriatimError
-from seriatim.schemas import MassCancelResponse, RejectReason, ReportTrade, SetPhase
+from seriatim.schemas import CancelReason, MassCancelResponse, Publish, RejectReason, ReportTrade, SetPhase
 
 log = Log("seriatim.play")
 
@@ -29,6 +29,8 @@ WAIT_MAX_S = 0.1
 LAG_WARNING_S = 1.0
 TEMPLATE_ID = slice(2, 4)
 """The bytes of the template id in an SBE header."""
+OPTIONAL = {ReportTrade.TEMPLATE_ID: "reported trades", Publish.TEMPLATE_ID: "messages"}
+"""The commands that are left out if the user may not send them."""
 ALREADY_FILLED = RejectReason.UNKNOWN_ORDER, RejectReason.QUANTITY_NOT_ABOVE_FILLED
 """Reject reasons expected for a cancel or amend after another trader has filled the order."""
 
@@ -66,6 +68,7 @@ class Playback:
         self._reached_ns: int | None = None
         self._is_allowed: dict[int, bool] = {}
         """By template id: whether the venue has accepted the first such administrative command."""
+        self._sets_last_prices: bool | None = None
 
     def run(self) -> None:
         """Play to the end, which leaves the last orders in the book. An error or an interrupt cancels them.
@@ -78,11 +81,11 @@ class Playback:
         try:
             with self._source.replay() as (replica, runs):
                 for run in runs:
-                    times, rows, bodies, precautions, off_grid = player.translate(replica.release(), run.data)
-                    self._counts["off_grid"] = off_grid
-                    self._send(
-                        np.frombuffer(times, np.int64), np.frombuffer(rows, COMMAND), deque(bodies), deque(precautions)
-                    )
+                    player.apply(replica.release(), run.data)
+                    self._counts["off_grid"] = player.off_grid
+                    player.play(self)
+            player.finish(None)
+            player.play(self)
             self._drain()
         except BaseException:
             try:
@@ -90,6 +93,27 @@ class Playback:
             except SeriatimError as error:
                 log.warning("the orders may still be in the book; the next run cancels them", error=str(error))
             raise
+
+    def send(self, times_ns: bytearray, rows: bytearray, bodies: list[bytes], precautions: list[int]) -> None:
+        """Send each of the player's commands at its time."""
+        self._send(np.frombuffer(times_ns, np.int64), np.frombuffer(rows, COMMAND), deque(bodies), deque(precautions))
+
+    def unseen_lots(self) -> int:
+        """Wait for all responses. Return the lots that `Player.UNSEEN_ID` has traded since the last call."""
+        self._drain()
+        return self._counts.pop("unseen_lots", 0)
+
+    def sets_last_prices(self) -> bool:
+        """True if the venue accepts `SetLastPrice` from this session. It is asked once, with an invalid price."""
+        if self._sets_last_prices is None:
+            self._drain()
+            try:
+                administer(self._client, SetLastPrice(0, 0))
+            except CommandRejected as error:
+                self._sets_last_prices = error.reason not in (RejectReason.NOT_ALLOWED, RejectReason.UNKNOWN_COMMAND)
+                if not self._sets_last_prices:
+                    log.warning("reported trades trigger no stops, and auctions fill no one", reason=str(error))
+        return bool(self._sets_last_prices)
 
     def _send(self, times_ns: np.ndarray, rows: np.ndarray, bodies: deque[bytes], precautions: deque[int]) -> None:
         client, position = self._client, 0
@@ -121,15 +145,16 @@ class Playback:
     def _submit(self, body: bytes) -> bool:
         """Send an encoded command; False if it is left out. Raises ConfigError if the user may not set a phase."""
         template = int.from_bytes(body[TEMPLATE_ID], "little")
-        if template in self._is_allowed or template not in (SetPhase.TEMPLATE_ID, ReportTrade.TEMPLATE_ID):
+        if template in self._is_allowed or template not in (SetPhase.TEMPLATE_ID, *OPTIONAL):
             if is_allowed := self._is_allowed.get(template, True):
                 self._client.submit(body)
             return is_allowed
         try:
+            self._drain()
             self._count(np.asarray(administer(self._client, body)))
         except CommandRejected as error:
-            if template == ReportTrade.TEMPLATE_ID:
-                log.warning("reported trades are left out; the book is unaffected", reason=reject_text(error.reason))
+            if name := OPTIONAL.get(template):
+                log.warning(f"{name} are left out; the book is unaffected", reason=reject_text(error.reason))
                 self._is_allowed[template] = False
                 return False
             # In the wrong phase, the orders that an auction collects would trade with each other.
@@ -179,13 +204,15 @@ class Playback:
     def _count(self, events: np.ndarray) -> None:
         kind, ids = events["kind"], events["cl_ord_id"]
         is_fill = kind == EventKind.FILLED
+        self._counts["unseen_lots"] += int(events["quantity"][is_fill & (ids == Player.UNSEEN_ID)].sum())
         self._live.update(ids[(kind == EventKind.ACCEPTED) | (kind == EventKind.ACCEPTED_EXTENDED)].tolist())
         self._live.difference_update(ids[(kind == EventKind.CANCELLED) | (is_fill & (events["leaves"] == 0))].tolist())
         is_reject = kind == EventKind.REJECTED
         if answered := self._precautions.intersection(events["number"].tolist()):
             self._precautions -= answered
             is_precaution = np.isin(events["number"], list(answered))
-            self._counts["displaced"] += int((is_precaution & (kind == EventKind.CANCELLED)).sum())
+            is_cancel = (kind == EventKind.CANCELLED) & (events["reason"] == CancelReason.REQUESTED)
+            self._counts["displaced"] += int((is_precaution & is_cancel).sum())
             is_reject &= ~is_precaution
         for reason in events["reason"][is_reject].tolist():
             if reason not in self._rejects and reason not in ALREADY_FILLED:

@@ -25,7 +25,7 @@ IN_USE = (
 
 
 class Target(NamedTuple):
-    """The fields of a `Target` of `dataset/src/play.rs`."""
+    """The fields of a `Target` of `dataset/src/play/units.rs`."""
 
     instrument: int
     phase: int = 0

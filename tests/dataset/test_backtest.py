@@ -143,10 +143,22 @@ RULES: dict[str, tuple[Timed, Timed, list[tuple]]] = {
         [(0, buy(100, 5, 50))],
         [(1, 100, 1, 5, 50), (3, 3, 2, 2, 51)],
     ),
-    "a reported trade fills nothing": (
-        [(1, ReportTrade(OAK.id, 40, 3, TradeKind.HIDDEN, Side.SELL))],
+    "a reported trade fills a better bid, and the rest is reported": (
+        [(1, ReportTrade(OAK.id, 40, 8, TradeKind.HIDDEN, Side.SELL))],
         [(0, buy(100, 5, 50))],
-        [(1, None, None, 3, 40)],
+        [(1, None, None, 3, 40), (1, 100, 2**62, 5, 50)],
+    ),
+    "a reported trade does not break the tie of a later auction": (
+        [
+            (1, SetInstrumentRules(instrument=OAK.id, reference_price=40)),
+            (1, ReportTrade(OAK.id, 70, 1)),
+            (1, SetPhase(TradingPhase.OPENING_AUCTION)),
+            (2, buy(1, 5, 60)),
+            (2, sell(2, 5, 40)),
+            (3, SetPhase(TradingPhase.CONTINUOUS)),
+        ],
+        [],
+        [(1, None, None, 1, 70), (3, 1, 2, 5, 40)],
     ),
     "an auction has the recorded reference price": (
         [
@@ -250,6 +262,29 @@ def test_tasks_exchange_requests_and_follow_the_log(tmp_path: Path):
 
     backtest(record(tmp_path, []), program)
     assert seen == [b"hi", b"hi", 1]
+
+
+def test_recorded_messages_and_replies_arrive_at_their_times(tmp_path: Path):
+    with (venue := WrittenVenue(tmp_path / "recorded")).epoch():
+        for session in (1, 2):
+            venue.log_on(session)
+        venue.end_block(10**9)
+        venue.send_bytes(1, encode("signal", b"buy", 0, 0))
+        venue.end_block(10**9)
+        venue.send_bytes(2, encode("signal", b"done", open_seq := 4, 1))
+        venue.send_bytes(2, encode("signal", b"stray", 1, 1))
+        venue.send_bytes(2, encode("signal", b"x" * 16_000, 0, 0))
+    seen = []
+
+    async def program() -> None:
+        async with AsyncClient(), subscribe_async("signal") as signals:
+            async for signal in signals:
+                seen.append((now_s(), signal.payload[:4]))
+
+    messages = rows(backtest(venue.folder, program).journal.messages, "seq", "session", "reply_to")
+    assert seen == [(1, b"buy"), (2, b"xxxx")]
+    assert [message[1:] for message in messages] == [(1, None), (2, messages[0][0]), (2, None)]
+    assert messages[0][0] != open_seq
 
 
 @pytest.mark.parametrize(("reserved", "expected"), [((), "other"), (("echo",), "echo")])

@@ -9,6 +9,7 @@ use client::config::{Claim, SECOND_NS};
 use client::link::Slot;
 use dataset::import::log_builder::LogBuilder;
 use dataset::play::Step;
+use dataset::play::fills::Venue;
 use engine::rows::LiveOrderRow;
 use sequencer::client::missed::LastEvent;
 use sequencer::replica::Replica;
@@ -132,7 +133,7 @@ impl BacktestHost {
         while self.steps.front().is_some_and(|(step_ns, _)| *step_ns <= time_ns)
             && let Some((_, step)) = self.steps.pop_front()
         {
-            self.traders.play(&mut self.node, step);
+            self.traders.at(&mut self.node).play(step);
         }
     }
 

@@ -9,6 +9,7 @@ mod host;
 mod log;
 mod network;
 mod node;
+mod queues;
 mod recorded;
 mod recorder;
 

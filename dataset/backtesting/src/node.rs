@@ -12,6 +12,7 @@ use sequencer::egress::Egress;
 use sequencer::ingress::intake::{Claim, ConnectionId, INHERITED, Verdict};
 use sequencer::limits::TIME_JUMP_NS_MAX;
 use sequencer::log::frame::{COMMAND_HEADER_BYTES, CommandFields, write_command_header};
+use sequencer::log::publish::Publish;
 use sequencer::node::{Journal, Node};
 use sequencer::replica::Replica;
 use sequencer::sequencer::{KeyLimits, Sequencer, SequencerConfig};
@@ -102,12 +103,23 @@ impl InstantNode {
 
     /// Executes a command of the recording, and returns its events; `None` if the session is not logged on.
     pub fn execute(&mut self, session: u32, command: &Command) -> Option<&[Event]> {
-        let state = self.replica().sessions().get(session)?;
-        let (number, session_epoch) = (state.next_number, state.epoch);
         let mut frame = [0; COMMAND_HEADER_BYTES + COMMAND_BODY_BYTES_MAX];
         let body_bytes = encode(command, &mut frame[COMMAND_HEADER_BYTES..]);
+        self.execute_frame(session, &mut frame, body_bytes)
+    }
+
+    /// Like [`Self::execute`], for a message.
+    pub fn publish(&mut self, session: u32, message: &Publish) -> Option<&[Event]> {
+        let mut frame = vec![0; COMMAND_HEADER_BYTES + message.encoded_bytes()];
+        let body_bytes = message.write(&mut frame[COMMAND_HEADER_BYTES..]);
+        self.execute_frame(session, &mut frame, body_bytes)
+    }
+
+    fn execute_frame(&mut self, session: u32, frame: &mut [u8], body_bytes: usize) -> Option<&[Event]> {
+        let state = self.replica().sessions().get(session)?;
+        let (number, session_epoch) = (state.next_number, state.epoch);
         let fields = CommandFields { number, acked_through: number - 1, session, session_epoch };
-        let length = write_command_header(&mut frame, &fields, body_bytes);
+        let length = write_command_header(frame, &fields, body_bytes);
         let checked = self.core.sequencer.on_command(RECORDING_CONNECTION, &frame[..length]).ok()?;
         self.commit();
         (checked.verdict == Verdict::Stamp).then(|| self.replica().events())

@@ -2,20 +2,25 @@
 //! orders keep their recorded sessions and client order ids, so that the result can be compared with the recording.
 
 use crate::node::{InstantNode, is_program_session};
-use dataset::play::{Owner, Step};
+use crate::queues::{makers, reaches_program, tradable_lots};
+use dataset::play::fills::{Depth, Venue};
+use dataset::play::{Auction, Message, Owner, Step, Sweep, Trade, is_within};
 use engine::command::{
-    BustTrade, CancelOrder, Command, ExtendedOrder, Optional, ReduceOrder, ReplaceOrder, SetInstrumentRules,
+    BustTrade, CancelOrder, Command, ExtendedOrder, NewOrder, Optional, ReduceOrder, ReplaceOrder, SetInstrumentRules,
+    Side,
 };
-use engine::event::Event;
+use engine::event::{Event, Party};
 use engine::limits::TRADES_KEPT;
 use engine::{ListingStatus, LiveOrder};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::ops::Range;
+use sequencer::log::publish::Publish;
+use std::collections::BTreeMap;
 
 /// The session of listings, phases and busts.
 const ADMINISTRATOR: u32 = 1;
 /// Recorded sessions up to this id are opened before the program starts, and so keep their ids.
 const KEPT_SESSION_IDS: u32 = 256;
+/// A reply is repeated if its request is among this many of the latest messages.
+const REQUESTS_KEPT: usize = 1 << 20;
 
 /// The recording's traders in the backtest's venue.
 #[derive(Default)]
@@ -26,10 +31,10 @@ pub struct RecordedTraders {
     orders: BTreeMap<u64, (Owner, u64)>,
     /// The ids of the last command's trades between recorded parties.
     last_trades: Vec<u64>,
-    /// The recorded id and the id here of the latest trades that the program has not affected.
-    trades: VecDeque<(u64, u64)>,
-    /// The instruments that have a last price.
-    priced: BTreeSet<u32>,
+    /// By recorded id: the id here of the latest trades that the program has not affected.
+    trades: BTreeMap<u64, u64>,
+    /// By recorded seq: the seq here of the latest messages.
+    messages: BTreeMap<u64, u64>,
     /// The number of commands that were not executed, by reject reason; `None` if their session was not logged on.
     pub rejects: BTreeMap<Option<u8>, u64>,
 }
@@ -41,112 +46,224 @@ impl RecordedTraders {
         Self { sessions: ids.filter_map(|id| Some((id, node.log_on()?))).collect(), ..Self::default() }
     }
 
-    pub fn play(&mut self, node: &mut InstantNode, step: Step) {
-        let is_listed = |id| node.engine().listing_status(id) == Some(ListingStatus::Listed);
+    /// Returns the venue in which they play their steps.
+    pub fn at<'a>(&'a mut self, node: &'a mut InstantNode) -> impl Venue {
+        Replay { traders: self, node, taken: 0 }
+    }
+}
+
+struct Replay<'a> {
+    traders: &'a mut RecordedTraders,
+    node: &'a mut InstantNode,
+    /// The lots that the current aggressor is going to take from the book.
+    taken: i64,
+}
+
+impl Venue for Replay<'_> {
+    fn play(&mut self, step: Step) {
+        let engine = self.node.engine();
+        let is_listed = |id| engine.listing_status(id) == Some(ListingStatus::Listed);
         match step {
-            Step::New(order, owner) => self.enter(node, order, owner),
-            Step::Replace(replace, (_, cl_ord_id)) => self.replace(node, replace, cl_ord_id),
+            Step::New(order, owner) => self.enter(order, owner),
+            Step::Replace(replace, (_, cl_ord_id)) => self.replace(replace, cl_ord_id),
             Step::Shrink(reduce) => {
                 // The replace that follows has the same effect, unless it is rejected.
                 let may_be_rejected = |(_, order): (u32, LiveOrder)| {
                     reduce.quantity >= order.quantity - order.filled || order.attributes.instructions.get_post_only()
                 };
-                if self.live(node, reduce.orig_cl_ord_id).is_some_and(may_be_rejected) {
-                    self.reduce(node, reduce, Command::Reduce);
+                if self.live(reduce.orig_cl_ord_id).is_some_and(may_be_rejected) {
+                    self.reduce(reduce, Command::Reduce);
                 }
             }
-            Step::Reduce(reduce) => self.reduce(node, reduce, Command::Reduce),
-            Step::Execute(reduce) => self.reduce(node, reduce, Command::ReportExecution),
+            Step::Reduce(reduce) => self.reduce(reduce, Command::Reduce),
+            Step::Execute(reduce) => self.reduce(reduce, Command::ReportExecution),
             Step::Cancel(cancel) | Step::End(cancel) => {
-                if let Some((session, order)) = self.live(node, cancel.orig_cl_ord_id) {
-                    self.send(node, session, Command::Cancel(CancelOrder { orig_cl_ord_id: order.cl_ord_id }));
+                if let Some((session, order)) = self.live(cancel.orig_cl_ord_id) {
+                    self.send(session, Command::Cancel(CancelOrder { orig_cl_ord_id: order.cl_ord_id }));
                 }
-                self.orders.remove(&cancel.orig_cl_ord_id);
+                self.traders.orders.remove(&cancel.orig_cl_ord_id);
             }
             Step::Phase(set) if !set.instrument.is_some_and(is_listed) => {}
-            Step::Phase(set) => self.send(node, ADMINISTRATOR, Command::SetPhase(set)),
+            Step::Phase(set) => self.send(ADMINISTRATOR, Command::SetPhase(set)),
             Step::Report(report, session) => {
-                let session = self.session(node, session);
-                self.send(node, session, Command::ReportTrade(report));
+                let session = self.session(session);
+                self.send(session, Command::ReportTrade(report));
             }
-            Step::Listing(Command::DefineInstrument(terms)) if node.engine().instrument(terms.id) == Some(&terms) => {}
-            Step::Listing(command) => self.send(node, ADMINISTRATOR, command),
-            Step::Auction(instrument, _) if !is_listed(instrument) || self.priced.contains(&instrument) => {}
-            Step::Auction(instrument, price) => self.send(node, ADMINISTRATOR, reference_price(instrument, price)),
+            Step::LastPrice(set)
+                if set.uncross_quantity == 0 && engine.last_price(set.instrument) == Some(set.price) => {}
+            Step::LastPrice(set) => self.send(ADMINISTRATOR, Command::SetLastPrice(set)),
+            Step::Listing(Command::DefineInstrument(terms)) if engine.instrument(terms.id) == Some(&terms) => {}
+            Step::Listing(command) => self.send(ADMINISTRATOR, command),
+            Step::ReferencePrice(id, _) if !is_listed(id) || engine.last_price(id).is_some() => {}
+            Step::ReferencePrice(instrument, price) => self.send(ADMINISTRATOR, reference_price(instrument, price)),
             Step::Traded(ids) => self.pair_trades(ids),
             Step::Bust(id) => {
-                if let Ok(index) = self.trades.binary_search_by_key(&id, |(recorded, _)| *recorded) {
-                    self.send(node, ADMINISTRATOR, Command::BustTrade(BustTrade { trade_id: self.trades[index].1 }));
+                if let Some(&trade_id) = self.traders.trades.get(&id) {
+                    self.send(ADMINISTRATOR, Command::BustTrade(BustTrade { trade_id }));
                 }
             }
+            Step::Message(message) => self.publish(&message),
+            Step::Sweep(sweep) if self.is_unaffected(&sweep) => sweep.as_recorded().for_each(|step| self.play(step)),
+            Step::Sweep(sweep) => sweep.play(self),
+            Step::Trade(trade) if self.move_to_front(&trade) => trade.as_recorded().for_each(|step| self.play(step)),
+            Step::Trade(trade) => trade.play(self),
+            Step::Auction(auction) => {
+                let Auction { instrument, price, reported, matched } = *auction;
+                let takes_part = |side| reaches_program(self.node.replica(), instrument, side, price);
+                let steps = if takes_part(Side::Buy) || takes_part(Side::Sell) { matched } else { reported };
+                steps.into_iter().for_each(|step| self.play(step));
+            }
         }
+    }
+
+    fn take(&mut self, order: NewOrder, depth: Depth) -> i64 {
+        let whole = NewOrder { quantity: self.taken + order.quantity, ..order };
+        let lots = (tradable_lots(self.node.replica(), &whole, depth) - self.taken).max(0);
+        self.taken += lots;
+        lots
+    }
+
+    fn complete(&mut self, order: NewOrder, owner: Owner) {
+        let quantity = order.quantity + std::mem::take(&mut self.taken);
+        if quantity > 0 {
+            self.enter(NewOrder { quantity, ..order }.into(), owner);
+        }
+    }
+}
+
+impl Replay<'_> {
+    /// Returns true if an aggressor would find the book as it did in the recording, and could trigger no stop.
+    fn is_unaffected(&self, sweep: &Sweep) -> bool {
+        let engine = self.node.engine();
+        let mut book = makers(engine, sweep.last().report.instrument, sweep.side);
+        let mut first = book.next();
+        for (trade, maker) in sweep.trades.iter().filter_map(|trade| Some((trade, trade.maker?))) {
+            let id = self.traders.orders.get(&maker.id).map(|(_, id)| *id);
+            match &mut first {
+                Some((_, order)) if Some(order.order_id) == id && order.leaves > trade.report.quantity => {
+                    order.leaves -= trade.report.quantity;
+                }
+                Some((_, order)) if Some(order.order_id) == id && order.leaves == trade.report.quantity => {
+                    first = book.next();
+                }
+                _ => return false,
+            }
+        }
+        let hidden = sweep.trades.iter().filter(|trade| trade.maker.is_none()).map(|trade| trade.reach(sweep.side));
+        let mut limits = hidden.chain(sweep.remainder.as_ref().map(|order| order.price));
+        !engine.has_stops() && first.is_none_or(|(price, _)| !limits.any(|limit| is_within(sweep.side, limit, price)))
+    }
+
+    /// Moves the orders ahead of a trade's maker to the end of their queue, as the import did, unless the program could
+    /// gain by that. Returns true if the trade can then be matched.
+    fn move_to_front(&mut self, trade: &Trade) -> bool {
+        let (instrument, price) = (trade.report.instrument, trade.report.price);
+        let maker = trade.maker.and_then(|maker| self.live(maker.id)).map(|(_, order)| order);
+        let maker = maker.filter(|order| order.quantity - order.filled >= trade.report.quantity);
+        let Some((maker, side)) = maker.zip(trade.side()) else { return false };
+        if reaches_program(self.node.replica(), instrument, side, price) {
+            return false;
+        }
+        let engine = self.node.engine();
+        let ahead = engine.queue(instrument, maker.side, price).take_while(|other| other.order_id != maker.order_id);
+        let ahead = Vec::from_iter(ahead.filter_map(|it| Some((it.session, engine.order(it.session, it.cl_ord_id)?))));
+        for (session, LiveOrder { cl_ord_id, quantity, .. }) in ahead {
+            for quantity in [quantity + 1, quantity] {
+                self.send(
+                    session,
+                    Command::Replace(ReplaceOrder { cl_ord_id, orig_cl_ord_id: cl_ord_id, price, quantity }),
+                );
+            }
+        }
+        true
     }
 
     /// Returns a recorded order and its session, unless it has left the book.
-    fn live(&self, node: &InstantNode, id: u64) -> Option<(u32, LiveOrder)> {
-        let ((session, cl_ord_id), order_id) = *self.orders.get(&id)?;
-        Some((session, node.engine().order(session, cl_ord_id).filter(|order| order.order_id == order_id)?))
+    fn live(&self, id: u64) -> Option<(u32, LiveOrder)> {
+        let ((session, cl_ord_id), order_id) = *self.traders.orders.get(&id)?;
+        Some((session, self.node.engine().order(session, cl_ord_id).filter(|order| order.order_id == order_id)?))
     }
 
-    fn session(&mut self, node: &mut InstantNode, recorded: u32) -> u32 {
-        *self.sessions.entry(recorded).or_insert_with(|| node.log_on().unwrap_or(ADMINISTRATOR))
+    fn session(&mut self, recorded: u32) -> u32 {
+        *self.traders.sessions.entry(recorded).or_insert_with(|| self.node.log_on().unwrap_or(ADMINISTRATOR))
     }
 
-    fn enter(&mut self, node: &mut InstantNode, mut new: ExtendedOrder, (session, cl_ord_id): Owner) {
-        let session = self.session(node, session);
-        let id = std::mem::replace(&mut new.order.cl_ord_id, free_id(node, (session, cl_ord_id)));
-        self.send(node, session, new.into());
-        self.track(node, id, (session, new.order.cl_ord_id));
+    fn enter(&mut self, mut new: ExtendedOrder, (session, cl_ord_id): Owner) {
+        let session = self.session(session);
+        let id = std::mem::replace(&mut new.order.cl_ord_id, free_id(self.node, (session, cl_ord_id)));
+        self.send(session, new.into());
+        self.track(id, (session, new.order.cl_ord_id));
     }
 
-    fn replace(&mut self, node: &mut InstantNode, replace: ReplaceOrder, cl_ord_id: u64) {
-        self.last_trades.clear();
-        let Some((session, order)) = self.live(node, replace.orig_cl_ord_id) else { return };
-        let cl_ord_id = if cl_ord_id == order.cl_ord_id { cl_ord_id } else { free_id(node, (session, cl_ord_id)) };
-        self.send(
-            node,
-            session,
-            Command::Replace(ReplaceOrder { cl_ord_id, orig_cl_ord_id: order.cl_ord_id, ..replace }),
-        );
-        self.track(node, replace.orig_cl_ord_id, (session, cl_ord_id));
+    fn replace(&mut self, replace: ReplaceOrder, cl_ord_id: u64) {
+        self.traders.last_trades.clear();
+        let Some((session, order)) = self.live(replace.orig_cl_ord_id) else { return };
+        let cl_ord_id = if cl_ord_id == order.cl_ord_id { cl_ord_id } else { free_id(self.node, (session, cl_ord_id)) };
+        self.send(session, Command::Replace(ReplaceOrder { cl_ord_id, orig_cl_ord_id: order.cl_ord_id, ..replace }));
+        self.track(replace.orig_cl_ord_id, (session, cl_ord_id));
     }
 
-    fn track(&mut self, node: &InstantNode, id: u64, owner: Owner) {
-        self.orders.extend(node.engine().order_id_of(owner.0, owner.1).map(|order_id| (id, (owner, order_id))));
+    fn track(&mut self, id: u64, owner: Owner) {
+        let order_id = self.node.engine().order_id_of(owner.0, owner.1);
+        self.traders.orders.extend(order_id.map(|order_id| (id, (owner, order_id))));
     }
 
-    fn reduce(&mut self, node: &mut InstantNode, reduce: ReduceOrder, command: fn(ReduceOrder) -> Command) {
-        if let Some((session, order)) = self.live(node, reduce.orig_cl_ord_id) {
-            self.send(node, session, command(ReduceOrder { orig_cl_ord_id: order.cl_ord_id, ..reduce }));
+    fn reduce(&mut self, reduce: ReduceOrder, command: fn(ReduceOrder) -> Command) {
+        if let Some((session, order)) = self.live(reduce.orig_cl_ord_id) {
+            self.send(session, command(ReduceOrder { orig_cl_ord_id: order.cl_ord_id, ..reduce }));
         }
     }
 
-    fn pair_trades(&mut self, recorded: Range<u64>) {
-        if recorded.end - recorded.start == self.last_trades.len() as u64 {
-            self.trades.extend(recorded.zip(self.last_trades.drain(..)));
-            self.trades.drain(..self.trades.len().saturating_sub(TRADES_KEPT));
+    fn pair_trades(&mut self, recorded: Vec<u64>) {
+        let RecordedTraders { trades, last_trades, .. } = self.traders;
+        if recorded.len() == last_trades.len() {
+            trades.extend(recorded.into_iter().zip(last_trades.drain(..)));
+            keep_latest(trades, TRADES_KEPT);
         }
     }
 
-    fn send(&mut self, node: &mut InstantNode, session: u32, command: Command) {
-        self.last_trades.clear();
-        if node.execute(session, &command).is_none() {
-            return *self.rejects.entry(None).or_default() += 1;
+    /// Publishes a message, unless it replies to one that was not played.
+    fn publish(&mut self, recorded: &Message) {
+        let mut message = Publish { topic: &recorded.topic, payload: &recorded.payload, ..Publish::default() };
+        if let Some((seq, session)) = recorded.request {
+            let Some(&reply_to) = self.traders.messages.get(&seq) else { return };
+            (message.reply_to, message.recipient) = (reply_to, self.session(session));
         }
-        let replica = node.replica();
+        let session = self.session(recorded.session);
+        let is_executed = self.node.publish(session, &message).is_some();
+        self.traders.messages.insert(recorded.seq, self.node.replica().position().seq);
+        keep_latest(&mut self.traders.messages, REQUESTS_KEPT);
+        self.note_outcome(is_executed);
+    }
+
+    fn send(&mut self, session: u32, command: Command) {
+        let is_executed = self.node.execute(session, &command).is_some();
+        self.note_outcome(is_executed);
+    }
+
+    fn note_outcome(&mut self, is_executed: bool) {
+        let (RecordedTraders { last_trades, rejects, .. }, replica) = (&mut self.traders, self.node.replica());
+        last_trades.clear();
+        if !is_executed {
+            return *rejects.entry(None).or_default() += 1;
+        }
+        let is_program = |party: Party| is_program_session(replica, party.session);
         for event in replica.events() {
             match event {
-                Event::Rejected(reject) => *self.rejects.entry(Some(reject.reason.into())).or_default() += 1,
-                Event::Filled(fill) => {
-                    self.priced.extend((!fill.is_reported()).then_some(fill.instrument));
-                    if ![fill.taker, fill.maker].iter().any(|party| is_program_session(replica, party.session)) {
-                        self.last_trades.push(fill.trade_id);
-                    }
+                Event::Rejected(reject) => *rejects.entry(Some(reject.reason.into())).or_default() += 1,
+                Event::Filled(fill) if !is_program(fill.taker) && !is_program(fill.maker) => {
+                    last_trades.push(fill.trade_id)
                 }
                 _ => {}
             }
         }
-        node.advance(node.now_ns);
+        self.node.advance(self.node.now_ns);
+    }
+}
+
+fn keep_latest(ids: &mut BTreeMap<u64, u64>, count: usize) {
+    while ids.len() > count {
+        ids.pop_first();
     }
 }
 

@@ -22,7 +22,8 @@ use sequencer::session::users::ALL_ROLES;
 pub const BOOK_SESSION: u32 = 1;
 /// The session of the aggressors, which market data does not identify.
 pub const TAKER_SESSION: u32 = 2;
-const SESSIONS: [(u32, &[u8]); 2] = [(BOOK_SESSION, b"book"), (TAKER_SESSION, b"takers")];
+/// The ids and the names of those sessions.
+pub const SESSIONS: [(u32, &[u8]); 2] = [(BOOK_SESSION, b"book"), (TAKER_SESSION, b"takers")];
 
 /// The initial value of the log epoch, the session epochs and the Raft term, as on a new node.
 const FIRST: u32 = 1;

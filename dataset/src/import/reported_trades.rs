@@ -39,14 +39,14 @@ impl Importer {
         if quantity < 1 {
             return true;
         }
-        let (instrument, mut price) = (row.instrument, row.price);
+        let (instrument, mut price, mut session) = (row.instrument, row.price, TAKER_SESSION);
         if price == ABSENT {
             let best = self.best(instrument, Side::Buy).or_else(|| self.best(instrument, Side::Sell));
             let Some(estimate) = self.log.volume(instrument).last_price.or(best) else {
                 self.unpriced.entry(instrument).or_default().push((MarketRow { quantity, ..*row }, kind));
                 return true;
             };
-            price = estimate;
+            (price, session) = (estimate, BOOK_SESSION); // so that a backtest fills no order at this price
             self.report(&MarketRow { price, quantity, ..*row }, Finding::EstimatedPrice);
         }
         let aggressor = match aggressor {
@@ -56,7 +56,7 @@ impl Importer {
         };
         let trade = ReportTrade { instrument, price, quantity, aggressor, kind, price_offset: row.price_offset as i8 };
         let is_valid = instrument != 0 && (1..=PRICE_MAX_TICKS).contains(&price) && quantity <= QUANTITY_MAX_LOTS;
-        let is_accepted = is_valid && self.log.order_command(TAKER_SESSION, &Command::ReportTrade(trade));
+        let is_accepted = is_valid && self.log.order_command(session, &Command::ReportTrade(trade));
         if is_accepted {
             self.note_match_number(row, quantity);
         }

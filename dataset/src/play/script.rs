@@ -1,10 +1,14 @@
 //! A player's steps as the commands that one session sends to a live venue.
 
-use super::Step;
+use super::fills::{Depth, Venue};
+use super::{Owner, Step};
 use crate::encoding::encode;
-use engine::command::{CancelOrder, Command, ReduceOrder, ReplaceOrder};
+use engine::command::{
+    Attributes, CancelOrder, Command, ExtendedOrder, NewOrder, ReduceOrder, ReplaceOrder, SelfTradePrevention,
+};
 use engine::limits::COMMAND_BODY_BYTES_MAX;
 use engine::rows::{CommandRow, NO_PRICE};
+use sequencer::log::publish::Publish;
 
 /// Commands to send, in order.
 #[derive(Default)]
@@ -19,35 +23,113 @@ pub struct Script {
     pub precautions: Vec<usize>,
 }
 
-impl FromIterator<(i64, Step)> for Script {
-    fn from_iter<I: IntoIterator<Item = (i64, Step)>>(steps: I) -> Self {
-        let mut script = Self::default();
-        for (time_ns, step) in steps {
-            if matches!(step, Step::Shrink(_) | Step::End(_)) {
-                script.precautions.push(script.rows.len());
+/// A session in a live venue.
+pub trait Session {
+    /// The reason why the session cannot go on.
+    type Error;
+
+    /// Sends each command at its time.
+    fn send(&mut self, script: Script) -> Result<(), Self::Error>;
+
+    /// Waits for all responses. Returns the lots that orders with `UNSEEN_ID` have traded since the last call.
+    fn unseen_lots(&mut self) -> Result<i64, Self::Error>;
+
+    /// Returns true if the venue accepts the session's `SetLastPrice`.
+    fn sets_last_prices(&mut self) -> Result<bool, Self::Error>;
+}
+
+/// Plays steps in a session, up to its first error.
+pub fn play<S: Session>(steps: impl Iterator<Item = (i64, Step)>, session: &mut S) -> Result<(), S::Error> {
+    let mut venue = LiveVenue { session, script: Script::default(), time_ns: 0, result: Ok(()) };
+    for (time_ns, step) in steps {
+        venue.time_ns = time_ns;
+        venue.play(step);
+    }
+    venue.send();
+    venue.result
+}
+
+/// A venue whose book the player cannot see. Only hidden trades and the like need a response before the next command.
+struct LiveVenue<'a, S: Session> {
+    session: &'a mut S,
+    /// The commands that have not been sent yet.
+    script: Script,
+    time_ns: i64,
+    result: Result<(), S::Error>,
+}
+
+impl<S: Session> Venue for LiveVenue<'_, S> {
+    fn play(&mut self, step: Step) {
+        match step {
+            Step::New(order, _) => self.push(&order.into()),
+            Step::Replace(replace, _) => self.push(&Command::Replace(replace)),
+            Step::Shrink(reduce) => self.push_precaution(&Command::Reduce(reduce)),
+            // Unlike `ReportExecution`, a reduce needs neither a role nor a recent venue.
+            Step::Reduce(reduce) | Step::Execute(reduce) => self.push(&Command::Reduce(reduce)),
+            Step::Cancel(cancel) => self.push(&Command::Cancel(cancel)),
+            Step::End(cancel) => self.push_precaution(&Command::Cancel(cancel)),
+            Step::Phase(set) => self.push(&Command::SetPhase(set)),
+            Step::Report(report, _) => self.push(&Command::ReportTrade(report)),
+            Step::LastPrice(set) if self.call(S::sets_last_prices) => self.push_precaution(&Command::SetLastPrice(set)),
+            Step::Sweep(sweep) => sweep.play(self),
+            Step::Trade(trade) => trade.play(self),
+            Step::Auction(auction) => {
+                let steps = if self.call(S::sets_last_prices) { auction.matched } else { auction.reported };
+                steps.into_iter().for_each(|step| self.play(step));
             }
-            let command = match step {
-                Step::New(order, _) => order.into(),
-                Step::Replace(replace, _) => Command::Replace(replace),
-                // Unlike `ReportExecution`, a reduce needs neither a role nor a recent venue.
-                Step::Shrink(reduce) | Step::Reduce(reduce) | Step::Execute(reduce) => Command::Reduce(reduce),
-                Step::Cancel(cancel) | Step::End(cancel) => Command::Cancel(cancel),
-                Step::Phase(set) => Command::SetPhase(set),
-                Step::Report(report, _) => Command::ReportTrade(report),
-                // A live venue keeps its own listings, reference prices and trades.
-                Step::Listing(_) | Step::Auction(..) | Step::Traded(_) | Step::Bust(_) => continue,
-            };
-            script.times_ns.push(time_ns);
-            script.push(&command);
+            Step::Message(recorded) if recorded.request.is_none() => {
+                let message = Publish { topic: &recorded.topic, payload: &recorded.payload, ..Publish::default() };
+                let mut body = vec![0; message.encoded_bytes()];
+                message.write(&mut body);
+                self.push_body(body);
+            }
+            // A live venue keeps its own listings, reference prices and trades, and its own services reply.
+            Step::Listing(_) | Step::ReferencePrice(..) | Step::Traded(_) | Step::Bust(_) => {}
+            Step::LastPrice(_) | Step::Message(_) => {}
         }
-        script
+    }
+
+    fn take(&mut self, order: NewOrder, depth: Depth) -> i64 {
+        // All recorded orders are this session's, so self-trade prevention stops the order at the first of them.
+        let self_trade_prevention =
+            if depth == Depth::FirstRecorded { SelfTradePrevention::CancelNewest } else { SelfTradePrevention::None };
+        let attributes = Attributes { self_trade_prevention, ..Attributes::NONE };
+        self.push_precaution(&ExtendedOrder { order, attributes }.into());
+        self.send();
+        self.call(S::unseen_lots)
+    }
+
+    fn complete(&mut self, order: NewOrder, _: Owner) {
+        if order.quantity > 0 {
+            self.push(&Command::New(order));
+        }
     }
 }
 
-impl Script {
+impl<S: Session> LiveVenue<'_, S> {
+    /// Calls the session, unless it has failed.
+    fn call<T: Default>(&mut self, call: impl FnOnce(&mut S) -> Result<T, S::Error>) -> T {
+        match self.result.is_ok().then(|| call(self.session)) {
+            Some(Err(error)) => self.result = Err(error),
+            Some(Ok(value)) => return value,
+            None => {}
+        }
+        T::default()
+    }
+
+    fn send(&mut self) {
+        let script = std::mem::take(&mut self.script);
+        self.call(|session| session.send(script))
+    }
+
+    fn push_precaution(&mut self, command: &Command) {
+        self.script.precautions.push(self.script.rows.len());
+        self.push(command);
+    }
+
     fn push(&mut self, command: &Command) {
         let row = CommandRow { kind: command.template() as u8, ..CommandRow::default() };
-        self.rows.push(match *command {
+        self.push_row(match *command {
             Command::New(order) => CommandRow {
                 side: order.side.into(),
                 ord_type: order.ord_type.into(),
@@ -66,9 +148,18 @@ impl Script {
             _ => {
                 let mut body = [0; COMMAND_BODY_BYTES_MAX];
                 let length = encode(command, &mut body);
-                self.bodies.push(body[..length].to_vec());
-                CommandRow::default()
+                return self.push_body(body[..length].to_vec());
             }
         });
+    }
+
+    fn push_body(&mut self, body: Vec<u8>) {
+        self.script.bodies.push(body);
+        self.push_row(CommandRow::default());
+    }
+
+    fn push_row(&mut self, row: CommandRow) {
+        self.script.times_ns.push(self.time_ns);
+        self.script.rows.push(row);
     }
 }

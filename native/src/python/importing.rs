@@ -7,7 +7,7 @@ use crate::sequencer::replica::{State, apply_block, new_replica};
 use dataset::import::importer::{Crossing, Importer};
 use dataset::import::itch::{ItchDecoder, Stock, message_bytes};
 use dataset::import::row::MarketRow;
-use dataset::play::script::Script;
+use dataset::play::script::{self, Script, Session};
 use dataset::play::{Player, Target};
 use engine::command::{Decimal, Instrument};
 use pyo3::exceptions::PyValueError;
@@ -136,14 +136,35 @@ fn itch_message_bytes(kind: u8) -> Option<usize> {
 
 /// The fields of a [`Target`], in its order.
 type TargetFields = (u32, u8, (i64, i64), (i64, i64));
-/// The fields of a [`Script`], in its order, and [`Player::off_grid`].
-type ScriptFields<'py> = (Rows<'py>, Rows<'py>, Vec<Vec<u8>>, Vec<usize>, u64);
+
+/// A Python object with the methods of a [`Session`].
+struct PythonSession<'py>(Bound<'py, PyAny>);
+
+impl Session for PythonSession<'_> {
+    type Error = PyErr;
+
+    fn send(&mut self, Script { times_ns, rows, bodies, precautions }: Script) -> PyResult<()> {
+        let py = self.0.py();
+        self.0.call_method1("send", (row_bytes(py, &times_ns), row_bytes(py, &rows), bodies, precautions)).map(drop)
+    }
+
+    fn unseen_lots(&mut self) -> PyResult<i64> {
+        self.0.call_method0("unseen_lots")?.extract()
+    }
+
+    fn sets_last_prices(&mut self) -> PyResult<bool> {
+        self.0.call_method0("sets_last_prices")?.extract()
+    }
+}
 
 #[pyclass(name = "Player", module = "seriatim._core.importing")]
 pub struct PlayerHandle(pub Player);
 
 #[pymethods]
 impl PlayerHandle {
+    #[classattr]
+    const UNSEEN_ID: u64 = dataset::play::fills::UNSEEN_ID;
+
     #[new]
     fn new(targets: BTreeMap<u32, TargetFields>, first_seq: u64) -> Self {
         let target =
@@ -151,26 +172,27 @@ impl PlayerHandle {
         Self(Player::new(targets.into_iter().map(|(id, fields)| (id, target(fields))).collect(), first_seq))
     }
 
-    fn translate<'py>(
-        &mut self,
-        py: Python<'py>,
-        replica: &ReplicaHandle,
-        blocks: Buffer<'_, u8>,
-    ) -> PyResult<ScriptFields<'py>> {
-        self.apply(py, replica, &blocks)?;
-        let Script { times_ns, rows, bodies, precautions } = self.0.steps.drain(..).collect();
-        Ok((row_bytes(py, &times_ns), row_bytes(py, &rows), bodies, precautions, self.0.off_grid))
-    }
-}
-
-impl PlayerHandle {
-    /// Applies blocks to the replica, and adds their steps to the player's.
-    pub fn apply(&mut self, py: Python<'_>, replica: &ReplicaHandle, blocks: &[u8]) -> PyResult<()> {
+    fn apply(&mut self, py: Python<'_>, replica: &ReplicaHandle, blocks: Buffer<'_, u8>) -> PyResult<()> {
+        let blocks = &*blocks;
         replica.call(py, |replica| {
             self.0.start_if_due(replica);
-            split(blocks)
-                .try_for_each(|block| apply_block(replica, block, |_, replica| self.0.observe(replica)).map(drop))
+            split(blocks).try_for_each(|block| {
+                apply_block(replica, block, |frame, replica| self.0.observe(frame, replica)).map(drop)
+            })
         })
+    }
+
+    fn finish(&mut self, next_ns: Option<i64>) {
+        self.0.finish(next_ns);
+    }
+
+    fn play(&mut self, session: Bound<'_, PyAny>) -> PyResult<()> {
+        script::play(self.0.steps.drain(..), &mut PythonSession(session))
+    }
+
+    #[getter]
+    fn off_grid(&self) -> u64 {
+        self.0.off_grid
     }
 }
 

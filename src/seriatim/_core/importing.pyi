@@ -1,4 +1,4 @@
-from typing import Any, Self, final
+from typing import ClassVar, Protocol, Any, Self, final
 
 from numpy.typing import NDArray
 from typing_extensions import Buffer
@@ -54,11 +54,28 @@ class ItchDecoder:
 def itch_message_bytes(kind: int) -> int | None: ...
 
 @final
+class _Session(Protocol):
+    """The `Session` of `dataset/src/play/script.rs`."""
+
+    def send(self, times_ns: bytearray, rows: bytearray, bodies: list[bytes], precautions: list[int], /) -> None: ...
+    def unseen_lots(self) -> int: ...
+    def sets_last_prices(self) -> bool: ...
+
 class Player:
     """Translates a journal from `first_seq` on. `targets` has, by recorded instrument id: the live id, the live phase
     or 0, and the live ticks per tick and lots per lot as fractions.
     """
 
+    UNSEEN_ID: ClassVar[int]
+    """The ClOrdID of an order that stands for a party without an order in the recording."""
+
     def __new__(cls, targets: dict[int, tuple[int, int, tuple[int, int], tuple[int, int]]], first_seq: int) -> Self: ...
-    def translate(self, replica: Replica, blocks: Buffer) -> tuple[bytearray, bytearray, list[bytes], list[int], int]:
-        """Apply blocks to the replica, and return the fields of a native `Script`, and the total of `off_grid`."""
+    def apply(self, replica: Replica, blocks: Buffer) -> None:
+        """Apply blocks to the replica, and keep their steps. Those of the last timestamp wait for a later one."""
+    def finish(self, next_ns: int | None) -> None:
+        """Add the last steps. `next_ns` is the time of the first command that is not played, if there is one."""
+    def play(self, session: _Session) -> None:
+        """Play the steps that are kept in a live venue. Raises the session's errors."""
+    @property
+    def off_grid(self) -> int:
+        """The number of orders and trades that do not fit the target's tick or lot size."""

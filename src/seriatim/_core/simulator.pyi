@@ -126,8 +126,8 @@ class BacktestVenue(Host):
         """A session's LIVE_ORDER rows, and the last event that they reflect."""
     def has_reservations(self) -> bool: ...
     def needs_blocks(self) -> bool: ...
-    def feed(self, player: Player, replica: Replica, blocks: Buffer) -> None:
-        """Apply the recording's next blocks to the replica, and queue their steps."""
+    def feed(self, player: Player) -> None:
+        """Take the player's steps."""
     def end_recording(self) -> None: ...
     def start(self) -> None:
         """Set up the books, and play the first instant."""

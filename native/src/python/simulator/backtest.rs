@@ -1,7 +1,7 @@
 //! The venue of a backtest: takes the recording's blocks, and hands out those of the result.
 
 use super::host::Host;
-use crate::python::buffer::{Buffer, row_bytes};
+use crate::python::buffer::row_bytes;
 use crate::python::importing::PlayerHandle;
 use crate::python::replica::ReplicaHandle;
 use crate::sequencer::replica::{State, new_replica};
@@ -72,14 +72,7 @@ impl BacktestVenue {
         self.with(|host| host.needs_steps())
     }
 
-    fn feed(
-        &self,
-        py: Python<'_>,
-        player: &mut PlayerHandle,
-        replica: &ReplicaHandle,
-        blocks: Buffer<'_, u8>,
-    ) -> PyResult<()> {
-        player.apply(py, replica, &blocks)?;
+    fn feed(&self, player: &mut PlayerHandle) -> PyResult<()> {
         self.with(|host| host.steps.append(&mut player.0.steps))
     }
 

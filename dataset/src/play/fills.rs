@@ -1,0 +1,171 @@
+//! The fill model: how other traders take part in an exchange's recorded trades.
+//!
+//! A recorded aggressor meets the book again, with all its lots. Whoever has priority over the party that it traded
+//! with gets the lots first, and that party gets what is left.
+
+use super::step::{Maker, Owner, Step, Sweep, Trade};
+use engine::command::{NewOrder, OrdType, ReduceOrder, ReportTrade, SetLastPrice, Side, TimeInForce};
+use engine::limits::{PRICE_MAX_TICKS, QUANTITY_MAX_LOTS};
+
+/// The id of the orders that stand for parties which the recording has no order for. No order id is this large.
+pub const UNSEEN_ID: u64 = 1 << 62;
+
+/// How far an aggressor goes into the book.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Depth {
+    /// Up to its limit.
+    Limit,
+    /// Up to its limit, or to the first recorded order, which it passed over in the recording.
+    FirstRecorded,
+}
+
+/// A venue that repeats a recording.
+pub trait Venue {
+    /// Executes a step, with this module's help if it is a sweep or a trade.
+    fn play(&mut self, step: Step);
+
+    /// Returns the lots that an immediate-or-cancel order trades. A venue that can see its book puts the order off
+    /// until [`Venue::complete`], so that no stop is triggered before the aggressor has finished.
+    fn take(&mut self, order: NewOrder, depth: Depth) -> i64;
+
+    /// Sends the aggressor's last immediate-or-cancel order, which may have no lots.
+    fn complete(&mut self, order: NewOrder, owner: Owner);
+}
+
+/// Returns an immediate-or-cancel order with [`UNSEEN_ID`].
+pub fn unseen_order(instrument: u32, side: Side, limit: i64, quantity: i64) -> NewOrder {
+    let (ord_type, time_in_force) = (OrdType::Limit, TimeInForce::ImmediateOrCancel);
+    NewOrder {
+        cl_ord_id: UNSEEN_ID,
+        price: Some(limit),
+        quantity,
+        instrument,
+        account: 0,
+        side,
+        ord_type,
+        time_in_force,
+    }
+}
+
+impl Sweep {
+    /// Plays the aggressor. Its hidden counterparties are not in the book, so they get their lots at their prices.
+    pub fn play(&self, venue: &mut impl Venue) {
+        let (side, last) = (self.side, self.last());
+        let remainder = self.remainder.as_ref().map_or(0, |order| order.lots);
+        let mut left =
+            (self.trades.iter().map(|it| it.report.quantity).sum::<i64>() + remainder).min(QUANTITY_MAX_LOTS);
+        let mut last_reported = None;
+        for trade in self.trades.iter().filter(|trade| trade.maker.is_none()) {
+            let taken = trade.take(venue, side, left, Depth::Limit);
+            let reported = trade.report(venue, left - taken);
+            left -= taken + reported;
+            if taken + reported > 0 {
+                last_reported = (reported > 0).then_some(trade);
+            }
+        }
+        let rests = remainder.min(left);
+        let displayed = || self.trades.iter().filter(|trade| trade.maker.is_some());
+        let (order, owner) = displayed().next().unwrap_or(last).taker(side, self.limit(), left - rests);
+        venue.complete(order, owner);
+        venue.play(Step::Traded(displayed().map(|trade| trade.id).collect()));
+        if let Some(trade) = last_reported.filter(|_| left == rests) {
+            venue.play(trade.last_price());
+        }
+        self.remainder.iter().flat_map(|order| order.steps(rests)).for_each(|step| venue.play(step));
+        self.makers().filter(|maker| maker.has_ended).for_each(|maker| venue.play(Step::end(maker.id)));
+    }
+
+    /// Returns the recording's own steps, which have the same effect if no other trader is involved.
+    pub fn as_recorded(&self) -> impl Iterator<Item = Step> {
+        let last_price = self.last().maker.is_none().then(|| self.last().last_price());
+        let remainder = self.remainder.iter().flat_map(|order| order.steps(order.lots));
+        self.trades.iter().flat_map(Trade::as_recorded).chain(last_price).chain(remainder)
+    }
+
+    /// Returns the aggressor's last trade.
+    pub fn last(&self) -> &Trade {
+        self.trades.last().expect("a sweep has a trade")
+    }
+
+    pub(super) fn makers(&self) -> impl Iterator<Item = Maker> {
+        self.trades.iter().filter_map(|trade| trade.maker)
+    }
+
+    /// Returns the worst price that the aggressor is known to have accepted.
+    fn limit(&self) -> i64 {
+        let remainder = self.remainder.as_ref().map(|order| order.price);
+        let limits = self.trades.iter().map(|trade| trade.reach(self.side)).chain(remainder);
+        if self.side == Side::Buy { limits.max() } else { limits.min() }.expect("a sweep has a trade")
+    }
+}
+
+impl Trade {
+    /// Plays a trade that only orders ahead of every recorded one can take part in. If its side is unknown, it was a
+    /// sale into any bid that it reaches, or else a purchase.
+    pub fn play(&self, venue: &mut impl Venue) {
+        let (mut left, mut taking_side) = (self.report.quantity, Side::Sell);
+        for side in [Side::Sell, Side::Buy].into_iter().filter(|side| self.side().is_none_or(|known| known == *side)) {
+            if left == self.report.quantity {
+                left -= self.take(venue, side, left, Depth::FirstRecorded);
+                taking_side = side;
+            }
+        }
+        if let Some(maker) = self.maker.filter(|_| left > 0) {
+            venue.play(Step::Execute(ReduceOrder { orig_cl_ord_id: maker.id, quantity: left }));
+        }
+        self.report(venue, left);
+        let (order, owner) = self.taker(taking_side, self.reach(taking_side), 0);
+        venue.complete(order, owner);
+        if left > 0 {
+            venue.play(self.last_price());
+        }
+        self.maker.filter(|maker| maker.has_ended).into_iter().for_each(|maker| venue.play(Step::end(maker.id)));
+    }
+
+    /// Returns the recording's own steps, except for the last price.
+    pub fn as_recorded(&self) -> impl Iterator<Item = Step> + use<> {
+        let step = match self.maker.and(self.side()) {
+            Some(side) => {
+                let (order, owner) = self.taker(side, self.report.price, self.report.quantity);
+                Step::New(order.into(), owner)
+            }
+            None => Step::Report(self.report, self.session),
+        };
+        let end = self.maker.filter(|maker| maker.has_ended).map(|maker| Step::end(maker.id));
+        [step, Step::Traded(vec![self.id])].into_iter().chain(end)
+    }
+
+    pub(super) fn last_price(&self) -> Step {
+        Step::LastPrice(SetLastPrice {
+            instrument: self.report.instrument,
+            price: self.last_price,
+            uncross_quantity: 0,
+        })
+    }
+
+    fn taker(&self, side: Side, limit: i64, lots: i64) -> (NewOrder, Owner) {
+        let (id, cl_ord_id) = self.maker.map_or((UNSEEN_ID, UNSEEN_ID), |maker| maker.taker);
+        let order = unseen_order(self.report.instrument, side, limit.clamp(1, PRICE_MAX_TICKS), lots);
+        (NewOrder { cl_ord_id: id, ..order }, (self.session, cl_ord_id))
+    }
+
+    /// Offers `lots` to the orders that come before the trade's resting party. Returns how many they take.
+    fn take(&self, venue: &mut impl Venue, side: Side, lots: i64, depth: Depth) -> i64 {
+        match self.reach(side) {
+            limit @ 1..=PRICE_MAX_TICKS if lots > 0 => {
+                venue.take(unseen_order(self.report.instrument, side, limit, lots), depth)
+            }
+            _ => 0,
+        }
+    }
+
+    /// Reports as much of the trade as the aggressor has `left`, and returns those lots.
+    fn report(&self, venue: &mut impl Venue, left: i64) -> i64 {
+        let quantity = self.report.quantity.min(left);
+        if quantity > 0 {
+            venue.play(Step::Report(ReportTrade { quantity, ..self.report }, self.session));
+            venue.play(Step::Traded(vec![self.id]));
+        }
+        quantity
+    }
+}

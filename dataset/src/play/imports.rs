@@ -1,0 +1,132 @@
+//! What a player must know about an imported journal.
+//!
+//! To keep its book equal to the exchange's, an import sends orders that no trader sent. Each execution gets an order of
+//! its own as the aggressor, and the orders that it passed over are first moved out of its way. These *devices* are
+//! not repeated, because they would give other traders a priority that they have not earned.
+
+use super::hours::{DayEnd, Hours};
+use super::player::Player;
+use crate::import::log_builder::{SESSIONS, TAKER_SESSION};
+use engine::Engine;
+use engine::command::TradingPhase;
+use engine::event::{Event, Fill, Replaced};
+use sequencer::replica::Replica;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// An instrument, a side and a price.
+type Level = (u32, u8, i64);
+
+#[derive(Default)]
+pub struct Import {
+    /// The last frame's replace, which the next may undo. Together they move an order to the end of its queue.
+    held: Option<Replaced>,
+    /// True if an order was moved for the next execution.
+    has_moved: bool,
+    /// The live orders that were moved, which here are still ahead of the others.
+    moved: BTreeSet<(Level, u64)>,
+    levels: BTreeMap<u64, Level>,
+    hours: Hours,
+    /// The instruments that are closed for the night, with the phase in which they open.
+    closed: BTreeMap<u32, TradingPhase>,
+}
+
+impl Import {
+    /// The number of frames after which a journal is known to be an import: its epoch and its sessions.
+    pub const OPENING_FRAMES: u64 = 1 + SESSIONS.len() as u64;
+
+    /// Returns the state for playing on after `replica`, if its journal is an import.
+    pub fn of(replica: &Replica) -> Option<Self> {
+        let has_session = |(id, name): &(u32, &[u8])| {
+            let own = replica.sessions().get(*id).and_then(|session| session.name.as_deref());
+            own.and_then(|own| own.strip_prefix(*name)).is_some_and(|padding| padding.iter().all(|byte| *byte == 0))
+        };
+        let mut import = SESSIONS.iter().all(has_session).then(Self::default)?;
+        import.hours.advance(replica.position().time_ns);
+        Some(import)
+    }
+
+    /// Notes that an order has left its place.
+    pub fn forget(&mut self, id: u64) {
+        self.levels.remove(&id).map(|level| self.moved.remove(&(level, id)));
+    }
+
+    /// Notes a phase that the recording sets.
+    pub fn note_phase(&mut self, instrument: u32, phase: TradingPhase) {
+        self.closed.remove(&instrument);
+        if phase == TradingPhase::Closed {
+            self.hours.close();
+        }
+    }
+
+    /// Returns true if an execution may have passed over an older order.
+    fn is_out_of_turn(&mut self, fill: &Fill) -> bool {
+        let level = (fill.instrument, super::opposite(fill.taker_side).into(), fill.price);
+        let mut moved = self.moved.range((level, 0)..=(level, u64::MAX));
+        moved.any(|(_, id)| *id != fill.maker.order_id) | std::mem::take(&mut self.has_moved)
+    }
+}
+
+impl Player {
+    /// Takes a frame of an import that is, or may be, a device. Returns false for any other.
+    pub(super) fn take_device(&mut self, engine: &Engine, events: &[Event]) -> bool {
+        let Some(import) = &mut self.import else { return false };
+        if let [Event::Replaced(lowered)] = events
+            && let Some(order) = engine.order(lowered.session, lowered.cl_ord_id)
+            && import.held.take_if(|raised| is_undone(raised, lowered)).is_some()
+        {
+            let level = (order.instrument, order.side.into(), lowered.price);
+            import.moved.insert((level, order.order_id));
+            import.levels.insert(order.order_id, level);
+            import.has_moved = true;
+            return true;
+        }
+        self.release_replace();
+        match (events, &mut self.import) {
+            ([Event::Replaced(replaced)], Some(import)) => import.held = Some(*replaced),
+            ([Event::Accepted(taker), Event::Filled(fill)], Some(import)) if taker.session == TAKER_SESSION => {
+                let is_out_of_turn = import.is_out_of_turn(fill);
+                self.trade(engine, fill, TAKER_SESSION, Some(is_out_of_turn));
+                self.end_matching();
+            }
+            _ => return false,
+        }
+        true
+    }
+
+    /// Plays the held replace, which has turned out to be a trader's.
+    pub(super) fn release_replace(&mut self) {
+        if let Some(replaced) = self.import.as_mut().and_then(|import| import.held.take()) {
+            self.replace(&replaced, &mut &[][..]);
+        }
+    }
+
+    /// Closes the instruments if a day has ended before `time_ns`, so that nothing trades and Day orders expire.
+    pub(super) fn end_days(&mut self, time_ns: i64) {
+        self.release_replace();
+        let Some(end) = self.import.as_mut().and_then(|import| import.hours.advance(time_ns)) else { return };
+        if let DayEnd::Rollover(end_ns) = end {
+            self.set_time(end_ns);
+        }
+        let open = self.targets.iter().filter(|(_, target)| target.phase != TradingPhase::Closed);
+        for (instrument, phase) in Vec::from_iter(open.map(|(instrument, target)| (*instrument, target.phase))) {
+            self.set_phase(instrument, TradingPhase::Closed);
+            match (&end, &mut self.import) {
+                (DayEnd::Night, Some(import)) => _ = import.closed.insert(instrument, phase),
+                _ => self.set_phase(instrument, phase),
+            }
+        }
+    }
+
+    /// Opens an instrument for an order or a trade, if it was closed for the night.
+    pub(super) fn reopen(&mut self, instrument: u32) {
+        let Some(import) = &mut self.import else { return };
+        import.hours.open();
+        if let Some(phase) = import.closed.remove(&instrument) {
+            self.set_phase(instrument, phase);
+        }
+    }
+}
+
+fn is_undone(raised: &Replaced, lowered: &Replaced) -> bool {
+    (raised.order_id, raised.price, raised.quantity) == (lowered.order_id, lowered.price, lowered.quantity + 1)
+}
