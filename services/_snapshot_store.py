@@ -8,11 +8,11 @@ from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
-from urllib.parse import quote
 
 from seriatim._common.atomic_files import SECRET, sync_folder, write_file
 from seriatim._common.log import Log
 from seriatim.errors import SnapshotRefused
+from seriatim.journal.storage.claims import snapshot_folder_name
 from seriatim.services._snapshot_format import ServiceId, ServiceSnapshot, decode_snapshot, encode_snapshot
 
 log = Log("seriatim.service")
@@ -42,7 +42,7 @@ class SnapshotStore:
 
     def __init__(self, root: Path, service: ServiceId) -> None:
         self.service = service
-        self.folder = root.absolute() / quote(service.name, safe="").replace(".", "%2E")
+        self.folder = root.absolute() / snapshot_folder_name(service.name)
         self.restored: Path | None = None
         """The file that this copy started from. It stays, in case this copy's code turns out to be wrong."""
         self._skipped: set[Path] = set()

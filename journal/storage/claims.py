@@ -131,6 +131,11 @@ def service_claim_name(service: str, user: str) -> str:
     return f"service-{quote(service, safe='')}@{quote(user, safe='')}"
 
 
+def snapshot_folder_name(service: str) -> str:
+    """The name of a service's snapshot directory. Its copies name their claims after it."""
+    return quote(service, safe="").replace(".", "%2E")
+
+
 def service_claims(folder: Path) -> dict[str, int]:
     """Map the name of each service's claim to its index. Raises OSError."""
     claims = {}

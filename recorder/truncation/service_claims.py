@@ -9,12 +9,17 @@ import re
 from collections import deque
 from contextlib import suppress
 from pathlib import Path
-from urllib.parse import quote
 
 from seriatim._common.throttled_log import ThrottledLog
 from seriatim.journal import HistoryTruncated, JournalError, JournalReader
 from seriatim.journal.format.layout import claim_path, scan
-from seriatim.journal.storage.claims import place_claim, readers, service_claim_name, service_claims
+from seriatim.journal.storage.claims import (
+    place_claim,
+    readers,
+    service_claim_name,
+    service_claims,
+    snapshot_folder_name,
+)
 from seriatim.recorder.event_log.layout import segments
 from seriatim.recorder.service_table import ServiceTable
 from seriatim.recorder.truncation.holds import Hold
@@ -135,7 +140,7 @@ class ServiceClaims:
         """
         first_seq, is_needless = self._first_seq(), dict[str, bool]()
         for entry in self._table.entries:
-            prefix = "service-" + quote(entry.name, safe="").replace(".", "%2E")
+            prefix = f"service-{snapshot_folder_name(entry.name)}"
             is_kept = entry.needed_seq is not None and max(entry.needed_seq, 1) >= first_seq
             is_needless[prefix] = is_needless.get(prefix, True) and (entry.is_retired or is_kept)
         for reader in readers(self._folder):
