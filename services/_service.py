@@ -10,8 +10,8 @@ from seriatim.client._messages import Payload, SequencedMessage, payload_bytes
 from seriatim.engine import Command, SetNumbers
 from seriatim.errors import ConfigError
 from seriatim.recorder.event_log.record import SequencedEvent
-from seriatim.services._context import ACTIVE, Context
-from seriatim.services._timers import Timer
+from seriatim.services._execution.context import ACTIVE, Context
+from seriatim.services._execution.timers import Timer
 
 log = ThrottledLog("seriatim.service")
 

@@ -9,7 +9,7 @@ from seriatim.cluster.config import ClusterConfig, load_cluster
 from seriatim.cluster.failure_detector import SETTLE_NS, UNACKNOWLEDGED_PROBES, probe_interval_ns
 from seriatim.config import ClientConfig, NodeConfig
 from seriatim.errors import ConfigError
-from seriatim.services._process import TAKEOVER_MIN_NS, TAKEOVER_STEP_NS, TAKEOVER_STEPS
+from seriatim.services._process.process import TAKEOVER_MIN_NS, TAKEOVER_STEP_NS, TAKEOVER_STEPS
 from seriatim.simulator.client import TIMEOUT_S
 
 WAIT_TIMEOUTS = 20

@@ -12,12 +12,12 @@ import click
 
 from seriatim.auth.keys import read_key
 from seriatim.errors import ConfigError, ServiceFailed
-from seriatim.services._copy import CopySettings
-from seriatim.services._executor import check_name
-from seriatim.services._journal_check import DIFFERENCES_SHOWN, JournalCheck
-from seriatim.services._loading import load_class, print_user_traceback, resetting
-from seriatim.services._process import run_copy
-from seriatim.services._snapshot_format import ServiceId
+from seriatim.services._execution.executor import check_name
+from seriatim.services._execution.snapshot_format import ServiceId
+from seriatim.services._journal_check.journal_check import DIFFERENCES_SHOWN, JournalCheck
+from seriatim.services._process.loading import load_class, print_user_traceback, resetting
+from seriatim.services._process.process import run_copy
+from seriatim.services._process.service_copy import CopySettings
 from seriatim.tools.options.connection import connection_config, connection_options
 from seriatim.tools.options.param_types import NonEmptyPath, Number
 from seriatim.tools.options.service import service

@@ -17,8 +17,8 @@ from seriatim.errors import CommandRejected, ConfigError, NoAnswer, OutcomeUnkno
 from seriatim.recorder.service_lookup import query_table
 from seriatim.recorder.service_table import DENIED_OUTPUT, ServiceEntry, ServiceTable
 from seriatim.schemas import ManageService, RejectReason, ServiceAction
-from seriatim.services._executor import check_name
-from seriatim.services._records import encode_record
+from seriatim.services._execution.executor import check_name
+from seriatim.services._execution.records import encode_record
 from seriatim.tools.admin.execution import Action, sends_command
 from seriatim.tools.options.param_types import Integer
 from seriatim.tools.options.shared import option

@@ -12,7 +12,7 @@ from seriatim.engine import LOGIC_VERSION
 from seriatim.journal.format import layout as journal
 from seriatim.recorder.event_log import layout as event_log
 from seriatim.schemas.messages import SCHEMA
-from seriatim.services import _snapshot_format as service_snapshot
+from seriatim.services._execution import snapshot_format as service_snapshot
 from seriatim.sinks.formats import PARQUET_FORMAT, REDIS_FORMAT
 from seriatim.sinks.postgres_schema import MIGRATIONS
 

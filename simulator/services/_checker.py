@@ -11,13 +11,13 @@ from seriatim._core import bus
 from seriatim.errors import ServiceDiverged, ServiceFailed
 from seriatim.recorder.service_table import ServiceEntry
 from seriatim.schemas import ServiceStarted
-from seriatim.services._context import ACTIVE
-from seriatim.services._dispatcher import describe_input
-from seriatim.services._executor import Executor
-from seriatim.services._outputs import Outputs, describe
-from seriatim.services._records import records_among
+from seriatim.services._execution.context import ACTIVE
+from seriatim.services._execution.dispatcher import describe_input
+from seriatim.services._execution.executor import Executor
+from seriatim.services._execution.outputs import Outputs, describe
+from seriatim.services._execution.records import records_among
+from seriatim.services._execution.sets import rebuild_sets
 from seriatim.services._service import Service
-from seriatim.services._sets import rebuild_sets
 from seriatim.simulator._log import SimulatedLog
 
 WALL_CLOCKS = {"time", "time_ns", "datetime.now", "datetime.utcnow", "datetime.today", "date.today"}

@@ -9,13 +9,13 @@ from seriatim._core import bus
 from seriatim.errors import ServiceFailed
 from seriatim.recorder.service_table import ServiceEntry
 from seriatim.schemas import ServiceState
-from seriatim.services._intervals import Intervals
-from seriatim.services._life_cycle import LifeCycle
-from seriatim.services._machine import Restart, ServiceMachine
-from seriatim.services._records import StateAssembler, records_among
-from seriatim.services._runner import Phase, Reread, Runner
+from seriatim.services._execution.records import StateAssembler, records_among
+from seriatim.services._execution.snapshot_format import ServiceSnapshot, decode_snapshot
+from seriatim.services._protocol.intervals import Intervals
+from seriatim.services._protocol.life_cycle import LifeCycle
+from seriatim.services._protocol.machine import Restart, ServiceMachine
+from seriatim.services._protocol.runner import Phase, Reread, Runner
 from seriatim.services._service import Service
-from seriatim.services._snapshot_format import ServiceSnapshot, decode_snapshot
 from seriatim.simulator.client import SimulatedClient
 
 if TYPE_CHECKING:

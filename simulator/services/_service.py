@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Generic, TypeVar, cast
 
 from seriatim.errors import ConfigError
 from seriatim.services import Service
-from seriatim.services._executor import Executor
+from seriatim.services._execution.executor import Executor
 from seriatim.simulator.services._checker import Replay
 from seriatim.simulator.services._copy import Copy
 

@@ -5,7 +5,7 @@ from seriatim.client._messages import PROBE
 from seriatim.recorder.follow import LogPosition
 from seriatim.recorder.follow.subscription import follow_bus
 from seriatim.schemas import Publish
-from seriatim.services._records import encode_record
+from seriatim.services._execution.records import encode_record
 from tests.dataset.scripted_day import OPEN_NS, Script
 from tests.waiting import TIMEOUT_S
 

@@ -4,9 +4,9 @@ import pytest
 
 from seriatim import Service
 from seriatim.errors import ServiceDiverged
-from seriatim.services._intervals import Intervals
-from seriatim.services._machine import ServiceMachine
-from seriatim.services._runner import Phase, Runner
+from seriatim.services._protocol.intervals import Intervals
+from seriatim.services._protocol.machine import ServiceMachine
+from seriatim.services._protocol.runner import Phase, Runner
 from seriatim.simulator import SimulatedVenue
 from seriatim.simulator.client import STEPS_PER_POLL, TIMEOUT_S, SimulatedClient
 

@@ -17,12 +17,12 @@ from seriatim.errors import ConfigError, ServiceDiverged, ServiceFailed
 from seriatim.recorder.event_log import Events
 from seriatim.recorder.follow.sources import position_after
 from seriatim.schemas import Publish, Roles, ServiceMark, ServiceStarted
-from seriatim.services._comparison import compare_outputs
-from seriatim.services._intervals import Intervals
-from seriatim.services._machine import ServiceMachine
-from seriatim.services._record_writer import RecordWriter
-from seriatim.services._records import STATE
-from seriatim.services._timers import STALE_ENTRIES_MIN, Timers
+from seriatim.services._execution.records import STATE
+from seriatim.services._execution.timers import STALE_ENTRIES_MIN, Timers
+from seriatim.services._journal_check.comparison import compare_outputs
+from seriatim.services._protocol.intervals import Intervals
+from seriatim.services._protocol.machine import ServiceMachine
+from seriatim.services._protocol.record_writer import RecordWriter
 from tests.dataset.scripted_day import OPEN_NS
 from tests.services.scripted_log import ScriptedLog, pending_payloads
 
@@ -238,7 +238,7 @@ def test_a_service_that_has_run_is_not_stopped_by_another_users_of_the_same_name
 
 @pytest.mark.parametrize("lag", [1, 10, 200])
 def test_each_changed_added_or_dropped_output_of_a_new_version_is_one_difference(lag, tmp_path, monkeypatch):
-    monkeypatch.setattr("seriatim.services._comparison.IN_FLIGHT_S", 0.01)
+    monkeypatch.setattr("seriatim.services._journal_check.comparison.IN_FLIGHT_S", 0.01)
     log, inputs, outputs = ScriptedLog(), [], []
     for start in range(0, 200, lag):
         inputs += [log.publish("in", b"%d" % number) for number in range(start, start + lag)]

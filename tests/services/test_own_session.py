@@ -6,7 +6,7 @@ from seriatim import Service, subscribe
 from seriatim.engine import SetNumbers
 from seriatim.errors import ServiceFailed
 from seriatim.schemas import Roles
-from seriatim.services._machine import ServiceMachine
+from seriatim.services._protocol.machine import ServiceMachine
 from tests.services.scripted_log import ScriptedLog
 from tests.waiting import TIMEOUT_S
 

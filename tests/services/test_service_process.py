@@ -14,8 +14,8 @@ from seriatim.errors import NodeFailed
 from seriatim.journal.storage.bounds import journal_start
 from seriatim.metrics.counters import counts
 from seriatim.recorder.event_log.layout import segments
-from seriatim.services._comparison import compare_outputs
-from seriatim.services._machine import ServiceMachine
+from seriatim.services._journal_check.comparison import compare_outputs
+from seriatim.services._protocol.machine import ServiceMachine
 from seriatim.venue.supervisor.node import SupervisedNode
 from seriatim.venue.supervisor.services import SMALL_LOG
 from seriatim.venue.supervisor.venue import Stage, SupervisedVenue

@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 
 from seriatim import Client, ClientConfig, SequencedMessage, Service, subscribe
-from seriatim.services._intervals import Intervals
-from seriatim.services._machine import ServiceMachine
-from seriatim.services._runner import Phase, Runner
+from seriatim.services._protocol.intervals import Intervals
+from seriatim.services._protocol.machine import ServiceMachine
+from seriatim.services._protocol.runner import Phase, Runner
 from seriatim.venue.supervisor.venue import SupervisedVenue
 from tests.recorder.subscriber_help import take
 from tests.services.copies import Copy

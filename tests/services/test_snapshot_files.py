@@ -9,12 +9,12 @@ from structlog.testing import capture_logs
 
 from seriatim.errors import SnapshotRefused
 from seriatim.recorder.event_log.position import LogPosition
-from seriatim.services._machine import ServiceMachine
-from seriatim.services._outputs import Outputs
-from seriatim.services._snapshot_format import ServiceId, ServiceSnapshot, decode_snapshot, encode_snapshot
-from seriatim.services._snapshot_store import SnapshotStore
-from seriatim.services._snapshotter import Snapshotter
-from seriatim.services._timers import Timer
+from seriatim.services._execution.outputs import Outputs
+from seriatim.services._execution.snapshot_format import ServiceId, ServiceSnapshot, decode_snapshot, encode_snapshot
+from seriatim.services._execution.timers import Timer
+from seriatim.services._process.snapshot_store import SnapshotStore
+from seriatim.services._process.snapshotter import Snapshotter
+from seriatim.services._protocol.machine import ServiceMachine
 from tests.services.hosted import Tally
 
 GOLDEN = Path(__file__).parents[1] / "golden/service-1.snapshot"

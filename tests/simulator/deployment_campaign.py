@@ -17,7 +17,7 @@ from seriatim.errors import Disconnected, LogLost, LogonRefused, ServiceDiverged
 from seriatim.recorder.event_log import NO_EVENTS
 from seriatim.recorder.follow.messages import select_items
 from seriatim.schemas import ManageService, ServiceAction
-from seriatim.services._records import encode_record
+from seriatim.services._execution.records import encode_record
 from tests.simulator.service_campaign import MS, Pickled, main
 
 POISON = b"poison"

@@ -7,13 +7,13 @@ from collections import Counter
 import pytest
 
 from seriatim.errors import ServiceDiverged
-from seriatim.services._dispatcher import Dispatcher
-from seriatim.services._executor import Executor
-from seriatim.services._machine import ServiceMachine
-from seriatim.services._outputs import OutputQueue
-from seriatim.services._record_writer import RecordWriter
-from seriatim.services._runner import Runner
-from seriatim.services._sender import Sender
+from seriatim.services._execution.dispatcher import Dispatcher
+from seriatim.services._execution.executor import Executor
+from seriatim.services._execution.outputs import OutputQueue
+from seriatim.services._protocol.machine import ServiceMachine
+from seriatim.services._protocol.record_writer import RecordWriter
+from seriatim.services._protocol.runner import Runner
+from seriatim.services._protocol.sender import Sender
 from seriatim.simulator import InvariantViolation, SimulatedVenue
 from tests.simulator.service_campaign import exercise, run_seed
 

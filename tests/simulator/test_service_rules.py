@@ -9,8 +9,8 @@ from hypothesis import strategies as st
 
 from seriatim import Service
 from seriatim.errors import ConfigError, ServiceDiverged
-from seriatim.services._exchanges import TURNS_MAX
-from seriatim.services._sets import rebuild_sets
+from seriatim.services._execution.exchanges import TURNS_MAX
+from seriatim.services._execution.sets import rebuild_sets
 from seriatim.simulator import SimulatedVenue
 from tests.simulator.deployment_campaign import Account, Relay, messages, version_of
 from tests.simulator.service_campaign import MS, Pickled

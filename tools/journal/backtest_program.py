@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 import click
 
 from seriatim.errors import ConfigError, ServiceFailed
-from seriatim.services._loading import load_module, print_user_traceback
+from seriatim.services._process.loading import load_module, print_user_traceback
 
 NESTED_LOOP_MESSAGES = "from a running event loop", "event loop is already running", "another loop is running"
 """Parts of asyncio's messages for a second event loop, which have no error class of their own."""

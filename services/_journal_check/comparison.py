@@ -11,9 +11,9 @@ from seriatim.config import ClientConfig
 from seriatim.recorder.event_log import Events
 from seriatim.recorder.follow.bus import BusFollower
 from seriatim.recorder.follow.subscription import follow_bus
-from seriatim.services._executor import cut
-from seriatim.services._machine import ServiceMachine
-from seriatim.services._outputs import Outputs, describe, is_same_command
+from seriatim.services._execution.executor import cut
+from seriatim.services._execution.outputs import Outputs, describe, is_same_command
+from seriatim.services._protocol.machine import ServiceMachine
 
 LOOKAHEAD = 64
 """After a difference, this many outputs are searched for one that is equal again."""

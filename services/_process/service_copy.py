@@ -29,16 +29,16 @@ from seriatim.recorder.event_log.record import NO_EVENTS, Events
 from seriatim.recorder.follow.bus import BusFollower
 from seriatim.recorder.service_table import ServiceEntry
 from seriatim.schemas import FollowEnd
-from seriatim.services._executor import Executor, Failure
-from seriatim.services._intervals import Intervals
-from seriatim.services._life_cycle import LifeCycle
-from seriatim.services._machine import Restart, ServiceMachine
-from seriatim.services._runner import Phase, Reread, Runner
+from seriatim.services._execution.executor import Executor, Failure
+from seriatim.services._execution.snapshot_format import ServiceId, ServiceSnapshot
+from seriatim.services._process.service_log import ServiceLog
+from seriatim.services._process.snapshot_store import SnapshotStore
+from seriatim.services._process.snapshotter import Snapshotter
+from seriatim.services._protocol.intervals import Intervals
+from seriatim.services._protocol.life_cycle import LifeCycle
+from seriatim.services._protocol.machine import Restart, ServiceMachine
+from seriatim.services._protocol.runner import Phase, Reread, Runner
 from seriatim.services._service import Service
-from seriatim.services._service_log import ServiceLog
-from seriatim.services._snapshot_format import ServiceId, ServiceSnapshot
-from seriatim.services._snapshot_store import SnapshotStore
-from seriatim.services._snapshotter import Snapshotter
 
 log = Log("seriatim.service")
 

@@ -15,8 +15,8 @@ from seriatim._common.log import Log
 from seriatim.errors import ServiceFailed
 from seriatim.journal.storage.lock import is_locked
 from seriatim.metrics.counters import Counts
-from seriatim.services._copy import CopySettings, ServiceCopy
-from seriatim.services._runner import Phase, Runner
+from seriatim.services._process.service_copy import CopySettings, ServiceCopy
+from seriatim.services._protocol.runner import Phase, Runner
 
 log = Log("seriatim.service")
 

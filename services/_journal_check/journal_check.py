@@ -10,14 +10,14 @@ from seriatim.errors import ConfigError, FollowRefused, LogRewound, PositionGone
 from seriatim.recorder.follow.subscription import follow_bus
 from seriatim.recorder.service_lookup import journal_table
 from seriatim.recorder.service_table import ServiceEntry
-from seriatim.services._comparison import compare_outputs
-from seriatim.services._copy import missing_history, position_problem
-from seriatim.services._executor import Executor
-from seriatim.services._machine import ServiceMachine
+from seriatim.services._execution.executor import Executor
+from seriatim.services._execution.snapshot_format import ServiceId, ServiceSnapshot
+from seriatim.services._journal_check.comparison import compare_outputs
+from seriatim.services._process.service_copy import missing_history, position_problem
+from seriatim.services._process.service_log import read_state
+from seriatim.services._process.snapshot_store import SnapshotStore
+from seriatim.services._protocol.machine import ServiceMachine
 from seriatim.services._service import Service
-from seriatim.services._service_log import read_state
-from seriatim.services._snapshot_format import ServiceId, ServiceSnapshot
-from seriatim.services._snapshot_store import SnapshotStore
 
 DIFFERENCES_SHOWN = 20
 

@@ -11,7 +11,7 @@ from seriatim.auth.users import user_label
 from seriatim.errors import ConfigError
 from seriatim.recorder.event_log.record import Events
 from seriatim.schemas import Publish
-from seriatim.services._outputs import describe, without_version
+from seriatim.services._execution.outputs import describe, without_version
 
 OUTPUTS_KEPT = 1_024
 """Another service's first and last outputs are kept, because a timer of the new one may repeat them later."""

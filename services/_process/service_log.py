@@ -19,9 +19,9 @@ from seriatim.recorder.follow.bus_request import BusRequest
 from seriatim.recorder.service_lookup import local_table, query_table
 from seriatim.recorder.service_table import ServiceEntry, ServiceTable
 from seriatim.schemas import FollowEnd, ServiceState
-from seriatim.services._records import StateAssembler, records_among
-from seriatim.services._sender import ProbeAck
-from seriatim.services._snapshot_format import ServiceId, ServiceSnapshot, decode_snapshot
+from seriatim.services._execution.records import StateAssembler, records_among
+from seriatim.services._execution.snapshot_format import ServiceId, ServiceSnapshot, decode_snapshot
+from seriatim.services._protocol.sender import ProbeAck
 
 log = Log("seriatim.service")
 

@@ -9,8 +9,8 @@ from typing import Any, NamedTuple
 
 from seriatim.errors import SnapshotRefused
 from seriatim.recorder.event_log.position import LogPosition
-from seriatim.services._outputs import Outputs
-from seriatim.services._timers import Timer
+from seriatim.services._execution.outputs import Outputs
+from seriatim.services._execution.timers import Timer
 
 MAGIC, FORMAT = b"SERISRVC", 2
 PREFIX = struct.Struct("<8sII")

@@ -13,10 +13,10 @@ from seriatim._common.closeable import Closeable
 from seriatim._common.log import Log
 from seriatim.journal import JournalError
 from seriatim.journal.storage.claims import Claim, claim_name, readers
-from seriatim.services._machine import ServiceMachine
-from seriatim.services._sets import has_sets
-from seriatim.services._snapshot_format import ServiceSnapshot
-from seriatim.services._snapshot_store import SnapshotStore
+from seriatim.services._execution.sets import has_sets
+from seriatim.services._execution.snapshot_format import ServiceSnapshot
+from seriatim.services._process.snapshot_store import SnapshotStore
+from seriatim.services._protocol.machine import ServiceMachine
 
 log = Log("seriatim.service")
 

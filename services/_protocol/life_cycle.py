@@ -4,10 +4,10 @@ from collections.abc import Callable, Iterable
 
 from seriatim.errors import ServiceFailed
 from seriatim.recorder.service_table import DENIED_OUTPUT, Callback, ServiceEntry
-from seriatim.services._executor import Failure
-from seriatim.services._machine import Restart, ServiceMachine, drops_snapshot, replaced, retired
+from seriatim.services._execution.executor import Failure
+from seriatim.services._execution.snapshot_format import ServiceSnapshot
+from seriatim.services._protocol.machine import Restart, ServiceMachine, drops_snapshot, replaced, retired
 from seriatim.services._service import Service
-from seriatim.services._snapshot_format import ServiceSnapshot
 
 
 class LifeCycle:

@@ -2,9 +2,9 @@
 
 from seriatim.errors import ServiceFailed
 from seriatim.schemas import ManageService, ServiceAction
-from seriatim.services._intervals import Intervals
-from seriatim.services._machine import ServiceMachine
-from seriatim.services._records import encode_record
+from seriatim.services._execution.records import encode_record
+from seriatim.services._protocol.intervals import Intervals
+from seriatim.services._protocol.machine import ServiceMachine
 
 REQUESTS_MAX = 3
 """The old version pauses for each request, so one that cannot hand over is not asked for ever."""

@@ -7,8 +7,8 @@ import threading
 from dataclasses import dataclass, field
 
 from seriatim.recorder.follow.messages import Item
-from seriatim.services._exchanges import Exchanges
-from seriatim.services._timers import Timer, Timers
+from seriatim.services._execution.exchanges import Exchanges
+from seriatim.services._execution.timers import Timer, Timers
 
 NO_CAUSE = Timer(0, 0, "")
 

@@ -14,9 +14,9 @@ from operator import itemgetter
 from seriatim.client._messages import SequencedMessage
 from seriatim.recorder.follow.messages import Item
 from seriatim.recorder.service_table import Callback
-from seriatim.services._context import Context
+from seriatim.services._execution.context import Context
+from seriatim.services._execution.timers import Timer
 from seriatim.services._service import Service
-from seriatim.services._timers import Timer
 
 Stamp = tuple[int, int, bool]
 """The seq and the time of an own command, and whether a repeating timer may fire there."""

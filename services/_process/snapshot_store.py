@@ -13,7 +13,7 @@ from seriatim._common.atomic_files import SECRET, sync_folder, write_file
 from seriatim._common.log import Log
 from seriatim.errors import SnapshotRefused
 from seriatim.journal.storage.claims import snapshot_folder_name
-from seriatim.services._snapshot_format import ServiceId, ServiceSnapshot, decode_snapshot, encode_snapshot
+from seriatim.services._execution.snapshot_format import ServiceId, ServiceSnapshot, decode_snapshot, encode_snapshot
 
 log = Log("seriatim.service")
 

@@ -14,14 +14,14 @@ from seriatim.recorder.event_log.record import Events
 from seriatim.recorder.follow.messages import select_items
 from seriatim.recorder.service_table import Callback
 from seriatim.schemas import Publish, RejectReason, ServiceMark, ServiceStarted
-from seriatim.services._context import ACTIVE, Context
-from seriatim.services._dispatcher import Dispatcher, Stamp, callback_of, describe_input
-from seriatim.services._outputs import Outputs
-from seriatim.services._records import STATE, ServiceRecord, records_among, session_in
+from seriatim.services._execution.context import ACTIVE, Context
+from seriatim.services._execution.dispatcher import Dispatcher, Stamp, callback_of, describe_input
+from seriatim.services._execution.outputs import Outputs
+from seriatim.services._execution.records import STATE, ServiceRecord, records_among, session_in
+from seriatim.services._execution.sets import rebuild_sets
+from seriatim.services._execution.snapshot_format import ServiceSnapshot
+from seriatim.services._execution.timers import Timers
 from seriatim.services._service import Service
-from seriatim.services._sets import rebuild_sets
-from seriatim.services._snapshot_format import ServiceSnapshot
-from seriatim.services._timers import Timers
 
 T = TypeVar("T")
 

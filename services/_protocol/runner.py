@@ -26,14 +26,14 @@ from seriatim.errors import (
 from seriatim.recorder.event_log.position import LogPosition
 from seriatim.recorder.event_log.record import Events
 from seriatim.schemas import RefusalReason
-from seriatim.services._executor import cut
-from seriatim.services._intervals import Intervals
-from seriatim.services._life_cycle import skippable
-from seriatim.services._machine import Restart, ServiceMachine, retired
-from seriatim.services._record_writer import RecordWriter
-from seriatim.services._sender import POLL_NS, ProbeAck, RecordRefused, Sender
-from seriatim.services._takeover_timer import TakeoverTimer
-from seriatim.services._upgrade import HandOverWait
+from seriatim.services._execution.executor import cut
+from seriatim.services._protocol.intervals import Intervals
+from seriatim.services._protocol.life_cycle import skippable
+from seriatim.services._protocol.machine import Restart, ServiceMachine, retired
+from seriatim.services._protocol.record_writer import RecordWriter
+from seriatim.services._protocol.sender import POLL_NS, ProbeAck, RecordRefused, Sender
+from seriatim.services._protocol.takeover_timer import TakeoverTimer
+from seriatim.services._protocol.upgrade import HandOverWait
 
 log = Log("seriatim.service")
 

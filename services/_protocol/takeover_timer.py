@@ -2,8 +2,8 @@
 
 import math
 
-from seriatim.services._intervals import Intervals
-from seriatim.services._machine import ServiceMachine
+from seriatim.services._protocol.intervals import Intervals
+from seriatim.services._protocol.machine import ServiceMachine
 
 TURNS_PER_TAKEOVER = 4
 """A takeover needs this many turns, so that a copy that was suspended reads the log first."""

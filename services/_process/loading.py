@@ -14,8 +14,8 @@ from types import ModuleType
 from typing import Any
 
 from seriatim.errors import ConfigError, ServiceFailed
+from seriatim.services._execution.sets import own_classes
 from seriatim.services._service import Service
-from seriatim.services._sets import own_classes
 
 
 def load_class(target: str) -> type[Service]:

@@ -21,13 +21,13 @@ from seriatim.schemas import (
     ServiceStarted,
     ServiceState,
 )
-from seriatim.services._executor import Executor, Failure, Slice, cut
-from seriatim.services._lookalikes import Lookalikes
-from seriatim.services._outputs import OutputQueue, Outputs, describe
-from seriatim.services._records import ServiceRecord, StateAssembler, encode_record
+from seriatim.services._execution.executor import Executor, Failure, Slice, cut
+from seriatim.services._execution.outputs import OutputQueue, Outputs, describe
+from seriatim.services._execution.records import ServiceRecord, StateAssembler, encode_record
+from seriatim.services._execution.sets import rebuild_sets
+from seriatim.services._execution.snapshot_format import ServiceSnapshot, decode_snapshot
+from seriatim.services._protocol.lookalikes import Lookalikes
 from seriatim.services._service import TIME_NS_MAX, Service
-from seriatim.services._sets import rebuild_sets
-from seriatim.services._snapshot_format import ServiceSnapshot, decode_snapshot
 
 NOTHING_SETTLED = ServiceSettled(
     seq=0,

@@ -5,11 +5,11 @@ from collections.abc import Iterator
 from itertools import islice
 
 from seriatim.schemas import ServiceFailure, ServiceMark, ServiceSettled
-from seriatim.services._intervals import Intervals
-from seriatim.services._machine import ServiceMachine
-from seriatim.services._records import encode_record, state_parts
-from seriatim.services._sender import POLL_NS, Sender
-from seriatim.services._snapshot_format import ServiceId, ServiceSnapshot, encode_snapshot
+from seriatim.services._execution.records import encode_record, state_parts
+from seriatim.services._execution.snapshot_format import ServiceId, ServiceSnapshot, encode_snapshot
+from seriatim.services._protocol.intervals import Intervals
+from seriatim.services._protocol.machine import ServiceMachine
+from seriatim.services._protocol.sender import POLL_NS, Sender
 
 PARTS_IN_FLIGHT = 16
 """Outputs wait behind at most this many parts of a snapshot."""

@@ -1,0 +1,1 @@
+"""Compares a service's outputs with those in a journal. Start at `journal_check.py`."""
