@@ -34,10 +34,11 @@ from seriatim.services._execution.snapshot_format import ServiceId, ServiceSnaps
 from seriatim.services._process.service_log import ServiceLog
 from seriatim.services._process.snapshot_store import SnapshotStore
 from seriatim.services._process.snapshotter import Snapshotter
+from seriatim.services._protocol.errors import Reread, Restart
 from seriatim.services._protocol.intervals import Intervals
 from seriatim.services._protocol.life_cycle import LifeCycle
-from seriatim.services._protocol.machine import Restart, ServiceMachine
-from seriatim.services._protocol.runner import Phase, Reread, Runner
+from seriatim.services._protocol.machine import ServiceMachine
+from seriatim.services._protocol.runner import Phase, Runner
 from seriatim.services._service import Service
 
 log = Log("seriatim.service")
@@ -256,7 +257,7 @@ class ServiceCopy:
         while self.has_synced and not (runner.has_ended and snapshotter.unconfirmed is None):
             runner.turn()
             if progress != (
-                progress := (machine.outputs.logged, machine.handed_over_at_ns, machine.last_snapshot is None)
+                progress := (machine.outputs.logged, machine.recorded.handed_over_at_ns, machine.last_snapshot is None)
             ):
                 deadline = min(time.monotonic() + DRAIN_S, began_at + DRAIN_MAX_S)
             if time.monotonic() > deadline:

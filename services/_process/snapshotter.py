@@ -62,7 +62,8 @@ class Snapshotter(Closeable):
         """Take a snapshot outside a mark, unless the last one is current or has inputs that are not settled."""
         machine = self._machine
         is_settled = not machine.log_version or (
-            machine.last_input <= machine.settled.seq and not has_sets(machine.service)  # only the log orders those
+            machine.last_input <= machine.recorded.settled.seq
+            and not has_sets(machine.service)  # only the log orders those
         )
         if is_settled and (machine.seq != self._taken_seq or self.has_failed):
             machine.take_snapshot()

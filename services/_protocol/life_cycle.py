@@ -6,7 +6,8 @@ from seriatim.errors import ServiceFailed
 from seriatim.recorder.service_table import DENIED_OUTPUT, Callback, ServiceEntry
 from seriatim.services._execution.executor import Failure
 from seriatim.services._execution.snapshot_format import ServiceSnapshot
-from seriatim.services._protocol.machine import Restart, ServiceMachine, drops_snapshot, replaced, retired
+from seriatim.services._protocol.errors import Restart, drops_snapshot, replaced, retired, skippable
+from seriatim.services._protocol.machine import ServiceMachine
 from seriatim.services._service import Service
 
 
@@ -94,14 +95,3 @@ class LifeCycle:
         self._skips, self._stops, self._handed, self._failure = set(), set(), None, None
         if is_start_unusable and self.start is not None:
             self._unusable_seq = self.start.position.seq
-
-
-def skippable(machine: ServiceMachine, failure: Failure) -> ServiceFailed:
-    """The error for a failure that the log has."""
-    if failure.callback[1] == DENIED_OUTPUT:
-        return failure.error
-    of_user = f" --of {machine.user}" if machine.user else ""
-    command = f"seriatim service skip {machine.name} {failure.callback[0]}{of_user}"
-    error = ServiceFailed(f"{failure.error}. Or skip that input, with `{command}`", failure.error.seq)
-    error.__cause__ = failure.error.__cause__
-    return error

@@ -26,7 +26,7 @@ class RecordWriter:
 
     def __init__(self, machine: ServiceMachine, sender: Sender, intervals: Intervals, queue: list[bytes]) -> None:
         self._machine, self._sender, self._intervals = machine, sender, intervals
-        self._queue = queue
+        self._recorded, self._queue = machine.recorded, queue
         self._parts: Iterator[bytes] | None = None
         self._progress: ServiceSettled | None = None
         """Waits for the log to show its outputs."""
@@ -41,9 +41,8 @@ class RecordWriter:
     @property
     def is_busy(self) -> bool:
         """True while it has a record to send, or to wait for."""
-        machine = self._machine
-        is_unsettled = machine.unsettled_seq > machine.settled.seq
-        return bool(self._queue or self._parts or is_unsettled or self._uploaded_seq > machine.stored.seq)
+        is_unsettled = self._machine.unsettled_seq > self._recorded.settled.seq
+        return bool(self._queue or self._parts or is_unsettled or self._uploaded_seq > self._recorded.stored.seq)
 
     @property
     def is_uploading(self) -> bool:
@@ -55,7 +54,7 @@ class RecordWriter:
         """True once the log has all that a frozen machine leaves."""
         machine = self._machine
         is_failure_pending = machine.stops_before is not None and not machine.is_failure_logged
-        is_state_pending = self._uploaded_seq == machine.seq > machine.stored.seq
+        is_state_pending = self._uploaded_seq == machine.seq > self._recorded.stored.seq
         return self._has_last_snapshot and not (
             self._queue or self._parts or self._sender.is_waiting or is_failure_pending or is_state_pending
         )
@@ -96,21 +95,21 @@ class RecordWriter:
         return math.inf
 
     def _mark(self, log_now_ns: float) -> float:
-        machine, intervals = self._machine, self._intervals
-        if machine.needs_mark:
-            machine.needs_mark, self._is_mark_urgent, self._is_upload_urgent = False, True, True
-        if machine.mark_seq <= self._awaits_mark_after:
+        machine, recorded, intervals = self._machine, self._recorded, self._intervals
+        if recorded.needs_mark:
+            recorded.needs_mark, self._is_mark_urgent, self._is_upload_urgent = False, True, True
+        if recorded.mark_seq <= self._awaits_mark_after:
             return math.inf
-        interval_ns = intervals.snapshot_ns if machine.unsettled_seq > machine.mark_seq else intervals.idle_snapshot_ns
-        if not self._is_mark_urgent and (wait_ns := machine.marked_at_ns + interval_ns - log_now_ns) > 0:
+        interval_ns = intervals.snapshot_ns if machine.unsettled_seq > recorded.mark_seq else intervals.idle_snapshot_ns
+        if not self._is_mark_urgent and (wait_ns := recorded.marked_at_ns + interval_ns - log_now_ns) > 0:
             return wait_ns
         self._queue.append(encode_record(ServiceMark()))
-        self._awaits_mark_after, self._is_mark_urgent = machine.mark_seq, False
+        self._awaits_mark_after, self._is_mark_urgent = recorded.mark_seq, False
         return math.inf
 
     def _is_due(self, snapshot: ServiceSnapshot) -> bool:
-        stored, position = self._machine.stored, snapshot.position
-        is_new = max(stored.seq, self._uploaded_seq) < position.seq <= self._machine.settled.seq
+        stored, position = self._recorded.stored, snapshot.position
+        is_new = max(stored.seq, self._uploaded_seq) < position.seq <= self._recorded.settled.seq
         if not (is_new and self._machine.is_snapshot_marked):
             return False
         allowed_bytes = ((position.time_ns or 0) - stored.time_ns) * STATE_BYTES_PER_S // 10**9
@@ -124,11 +123,11 @@ class RecordWriter:
 
     def _end(self) -> None:
         """The standbys learn of the freeze first, because a snapshot may take longer than they would wait."""
-        machine = self._machine
-        if not self._has_last_snapshot and machine.handed_over_at_ns and machine.settled.seq == machine.seq:
+        machine, recorded = self._machine, self._recorded
+        if not self._has_last_snapshot and recorded.handed_over_at_ns and recorded.settled.seq == machine.seq:
             self._has_last_snapshot = True
             machine.take_snapshot()
-            if (snapshot := machine.last_snapshot) and snapshot.position.seq == machine.seq > machine.stored.seq:
+            if (snapshot := machine.last_snapshot) and snapshot.position.seq == machine.seq > recorded.stored.seq:
                 self._upload(snapshot)
         if self._has_last_snapshot and self._parts is None and self._failure is not None:
             (error, (seq, callback), _), self._failure = self._failure, None

@@ -27,13 +27,13 @@ from seriatim.recorder.event_log.position import LogPosition
 from seriatim.recorder.event_log.record import Events
 from seriatim.schemas import RefusalReason
 from seriatim.services._execution.executor import cut
+from seriatim.services._protocol.errors import Reread, Restart, retired, skippable
 from seriatim.services._protocol.intervals import Intervals
-from seriatim.services._protocol.life_cycle import skippable
-from seriatim.services._protocol.machine import Restart, ServiceMachine, retired
+from seriatim.services._protocol.machine import ServiceMachine
 from seriatim.services._protocol.record_writer import RecordWriter
 from seriatim.services._protocol.sender import POLL_NS, ProbeAck, RecordRefused, Sender
 from seriatim.services._protocol.takeover_timer import TakeoverTimer
-from seriatim.services._protocol.upgrade import HandOverWait
+from seriatim.services._protocol.upgrade import HandOverWait, check_upgrade
 
 log = Log("seriatim.service")
 
@@ -58,10 +58,6 @@ class Phase(enum.Enum):
     CLAIMING = enum.auto()
     """It logs on to the service's session, and reads up to a probe from there."""
     ACTIVE = enum.auto()
-
-
-class Reread(Exception):
-    """The machine needs a new runner, and the log from its `position` on."""
 
 
 class Runner:
@@ -123,7 +119,7 @@ class Runner:
         machine, was_frozen = self.machine, self.machine.is_frozen
         machine.freeze()
         self._is_stopping = True
-        is_stored = machine.handed_over_at_ns and machine.last_input <= machine.settled.seq
+        is_stored = machine.recorded.handed_over_at_ns and machine.last_input <= machine.recorded.settled.seq
         if (
             self.phase is Phase.STANDBY
             and machine.log_version
@@ -144,7 +140,7 @@ class Runner:
         self._takeover.on_batch()
         is_failing = machine.stops_before is not None and machine.is_frozen and not machine.is_candidate
         if is_failing and (self.sync_probe is None or self._frozen_until_ns == math.inf):
-            self._frozen_until_ns = self._clock_ns() + self._intervals.hand_over_ns(machine.stored.size_bytes)
+            self._frozen_until_ns = self._clock_ns() + self._intervals.hand_over_ns(machine.recorded.stored.size_bytes)
 
     def _execute(self, batch: Events, position: LogPosition) -> None:
         machine = self.machine
@@ -188,7 +184,7 @@ class Runner:
 
     def _turn(self, now_ns: int, elapsed_ns: int) -> float:
         machine = self.machine
-        if machine.is_retired and self.phase is not Phase.SYNCING:
+        if machine.recorded.is_retired and self.phase is not Phase.SYNCING:
             raise retired(machine)
         if self._sender is not None:
             return self._use_session(self._sender, now_ns)
@@ -259,7 +255,7 @@ class Runner:
         log.info("service asks the old version for its state", service=self.machine.name, version=self.machine.version)
 
     def _await_hand_over(self, now_ns: int) -> float:
-        if self.machine.can_take_over and self.machine.handed_over_at_ns:
+        if self.machine.can_take_over and self.machine.recorded.handed_over_at_ns:
             self._claim(yields=False)
         elif (wait_ns := self._upgrade.remaining_ns(now_ns)) > 0:
             return wait_ns
@@ -295,7 +291,7 @@ class Runner:
 
     def _on_synced(self, sender: Sender, now_ns: int) -> None:
         machine, self.sync_probe, self.has_records = self.machine, sender.ack, sender.has_records
-        if machine.is_retired:
+        if machine.recorded.is_retired:
             raise retired(machine)
         if not self.has_records and (machine.version > 1 or machine.reserved):
             raise ConfigError(
@@ -305,7 +301,7 @@ class Runner:
         machine.check_new(can_admit=self.has_records)
         machine.takes_snapshots = True
         if machine.is_candidate and not self._is_requesting:
-            machine.check_upgrade()
+            check_upgrade(machine)
         if not machine.is_candidate:
             self._claim(yields=True)
         elif self._is_requesting:
@@ -313,7 +309,7 @@ class Runner:
             self.phase = Phase.STANDBY
             self._upgrade.begin(now_ns)
         elif machine.can_take_over:
-            self._claim(yields=not machine.handed_over_at_ns)
+            self._claim(yields=not machine.recorded.handed_over_at_ns)
         else:
             self._request_hand_over()
 
@@ -377,10 +373,10 @@ class Runner:
         return min(wait_ns, timer_ns, self._intervals.settle_ns if machine.outputs else math.inf)
 
     def _keep_records(self, writer: RecordWriter, now_ns: int) -> float:
-        machine, request = self.machine, self.machine.hand_over_request
-        timeout_ns = self._intervals.hand_over_ns(machine.stored.size_bytes)
+        machine, request = self.machine, self.machine.recorded.hand_over_request
+        timeout_ns = self._intervals.hand_over_ns(machine.recorded.stored.size_bytes)
         if request is not None and not machine.is_frozen:
-            machine.hand_over_request = None
+            machine.recorded.hand_over_request = None
             if machine.position and (machine.position.time_ns or 0) < request.time_ns + timeout_ns:
                 machine.freeze()
                 self._frozen_until_ns = now_ns + timeout_ns

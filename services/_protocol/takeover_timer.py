@@ -4,6 +4,7 @@ import math
 
 from seriatim.services._protocol.intervals import Intervals
 from seriatim.services._protocol.machine import ServiceMachine
+from seriatim.services._service import TIME_NS_MAX
 
 TURNS_PER_TAKEOVER = 4
 """A takeover needs this many turns, so that a copy that was suspended reads the log first."""
@@ -45,24 +46,32 @@ class TakeoverTimer:
 
     def is_idle(self, log_now_ns: float) -> bool:
         """True if the active copy owes nothing."""
-        return not self._machine.outputs and self._machine.awaited_timer_ns > log_now_ns and not self._awaits_record
+        return not self._machine.outputs and self._awaited_timer_ns > log_now_ns and not self._awaits_record
+
+    @property
+    def _awaited_timer_ns(self) -> float:
+        """The time from which the holder is expected to fire a timer. The standby's own timer may be the wrong one."""
+        machine, settled = self._machine, self._machine.recorded.settled
+        if settled.seq and machine.last_input <= settled.seq:
+            return max(machine.next_timer_ns, math.inf if settled.next_timer == TIME_NS_MAX else settled.next_timer)
+        return machine.next_timer_ns
 
     @property
     def _awaits_record(self) -> bool:
         machine = self._machine
-        return machine.is_frozen or (machine.log_version > 0 and machine.unsettled_seq > machine.settled.seq)
+        return machine.is_frozen or (machine.log_version > 0 and machine.unsettled_seq > machine.recorded.settled.seq)
 
     def until_takeover_ns(self, log_now_ns: float, elapsed_ns: int) -> float:
         """Count a turn, and return the time until the next one; at most 0 to take over."""
         machine, takeover_ns = self._machine, self._intervals.takeover_ns
-        until_timer_ns = math.inf if machine.is_frozen else machine.awaited_timer_ns - log_now_ns
+        until_timer_ns = math.inf if machine.is_frozen else self._awaited_timer_ns - log_now_ns
         was_urgent, self._is_urgent = self._is_urgent, bool(machine.outputs) or until_timer_ns <= 0
         if not (self._is_urgent or self._awaits_record):
             self._overdue_ns, self._backoff = None, 1
             return until_timer_ns
         interval_ns = takeover_ns // TURNS_PER_TAKEOVER
-        request, frozen_ns = machine.hand_over_request, machine.handed_over_at_ns
-        hand_over_ns = self._intervals.hand_over_ns(machine.stored.size_bytes)
+        request, frozen_ns = machine.recorded.hand_over_request, machine.recorded.handed_over_at_ns
+        hand_over_ns = self._intervals.hand_over_ns(machine.recorded.stored.size_bytes)
         if request is not None and request.time_ns <= frozen_ns and log_now_ns < frozen_ns + hand_over_ns:
             self._overdue_ns = None
             return takeover_ns

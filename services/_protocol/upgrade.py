@@ -1,13 +1,27 @@
-"""The wait of a new version for the state of the old one."""
+"""A new version's side of an upgrade: its preconditions, and its wait for the state of the old one."""
 
 from seriatim.errors import ServiceFailed
 from seriatim.schemas import ManageService, ServiceAction
 from seriatim.services._execution.records import encode_record
+from seriatim.services._protocol.errors import drops_snapshot, lacks_snapshot
 from seriatim.services._protocol.intervals import Intervals
 from seriatim.services._protocol.machine import ServiceMachine
 
 REQUESTS_MAX = 3
 """The old version pauses for each request, so one that cannot hand over is not asked for ever."""
+
+
+def check_upgrade(machine: ServiceMachine) -> None:
+    """Raise ServiceFailed if a candidate could not continue the old version, or never hand over itself."""
+    recorded, is_restored = machine.recorded, machine.restored_seq > 0
+    may_be_handled = is_restored and (machine.is_outdated or not recorded.handed_over_at_ns)
+    if machine.stops_before is not None and not may_be_handled:
+        raise machine.stops_before.error  # otherwise that input is the old version's
+    has_timers = machine.has_timers or recorded.has_snapshots
+    if has_timers and recorded.settled.seq and not (is_restored or recorded.mark_seq):
+        raise lacks_snapshot(machine)
+    if machine.snapshot() is None and is_restored:
+        raise drops_snapshot(machine)
 
 
 class HandOverWait:
@@ -48,13 +62,13 @@ class HandOverWait:
         machine = self._machine
         if (progress := self._holder_progress()) != self._progress:
             self._progress, self._has_holder = progress, True
-            if machine.settled.seq < self._request_seq or machine.handed_over_at_ns:
+            if machine.recorded.settled.seq < self._request_seq or machine.recorded.handed_over_at_ns:
                 self._progress_at_ns = now_ns
         return self._progress_at_ns + 3 * self._intervals.hand_over_ns(0) // 2 - now_ns
 
     def _holder_progress(self) -> object:
         return (
-            self._machine.settled.seq,
-            self._machine.settled_at_ns,
+            self._machine.recorded.settled.seq,
+            self._machine.recorded.settled_at_ns,
             self._machine.output_seq if self._machine.log_version else 0,
         )

@@ -11,10 +11,11 @@ from seriatim.recorder.service_table import ServiceEntry
 from seriatim.schemas import ServiceState
 from seriatim.services._execution.records import StateAssembler, records_among
 from seriatim.services._execution.snapshot_format import ServiceSnapshot, decode_snapshot
+from seriatim.services._protocol.errors import Reread, Restart
 from seriatim.services._protocol.intervals import Intervals
 from seriatim.services._protocol.life_cycle import LifeCycle
-from seriatim.services._protocol.machine import Restart, ServiceMachine
-from seriatim.services._protocol.runner import Phase, Reread, Runner
+from seriatim.services._protocol.machine import ServiceMachine
+from seriatim.services._protocol.runner import Phase, Runner
 from seriatim.services._service import Service
 from seriatim.simulator.client import SimulatedClient
 

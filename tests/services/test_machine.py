@@ -317,7 +317,7 @@ def test_a_running_holder_stores_only_a_snapshot_at_which_all_copies_rebuilt_the
     for batch in log.batches(tmp_path):
         machine.apply(*batch)
     machine.take_snapshot()
-    machine.settled = machine.progress()
+    machine.recorded.settled = machine.progress()
     sender = SimpleNamespace(is_waiting=False, send_records=lambda records: sent.extend(records) or len(records))
     writer = RecordWriter(machine, sender, Intervals(10**9, 10**9), [])
     for _ in range(2):
