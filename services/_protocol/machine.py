@@ -21,7 +21,7 @@ from seriatim.schemas import (
 )
 from seriatim.services._execution.executor import Executor, Failure, Slice, cut
 from seriatim.services._execution.outputs import OutputQueue, Outputs, describe
-from seriatim.services._execution.records import ServiceRecord, StateAssembler, encode_record
+from seriatim.services._execution.records import ServiceRecord, StateAssembler
 from seriatim.services._execution.sets import rebuild_sets
 from seriatim.services._execution.snapshot_format import ServiceSnapshot, decode_snapshot
 from seriatim.services._protocol.errors import Restart, replaced
@@ -98,19 +98,6 @@ class ServiceMachine(Executor):
     def last_input(self) -> int:
         """The state has not changed after this seq."""
         return max(self.trigger_seq, self.restored_seq)
-
-    def started(self, holder: str) -> bytes:
-        """The command with which it becomes the holder."""
-        seq, outputs = self.restored_seq or self.recorded.settled.seq, self.outputs.logged
-        from_seq = self.service.from_seq
-        fields = ServiceStarted(logic_version=self.version, seq=seq, outputs=outputs, from_seq=from_seq, holder=holder)
-        return encode_record(fields, "".join(f"{topic}\0" for topic in self.reserved).encode())
-
-    @property
-    def is_routine_start(self) -> bool:
-        """True if outputs may follow that command at once. Otherwise a reject, or a skip before it, may come."""
-        is_unusual = self.is_frozen or self.recorded.failure is not None or self.recorded.hand_over_request is not None
-        return self.log_version == self.version and not is_unusual
 
     def progress(self) -> ServiceSettled:
         """The record that settles all that it has executed, once the log has the outputs."""

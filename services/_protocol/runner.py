@@ -10,9 +10,8 @@ import math
 from collections.abc import Callable
 
 from seriatim._common.log import Log
-from seriatim._core.bus import RESEND_REASONS, SERVICES_LOGIC_VERSION
+from seriatim._core.bus import SERVICES_LOGIC_VERSION
 from seriatim.client import Client
-from seriatim.engine import RejectReason
 from seriatim.errors import (
     CommandRefused,
     ConfigError,
@@ -20,15 +19,18 @@ from seriatim.errors import (
     LogLost,
     LogonRefused,
     NoAnswer,
-    ServiceDiverged,
     SessionEnded,
 )
 from seriatim.recorder.event_log.position import LogPosition
 from seriatim.recorder.event_log.record import Events
 from seriatim.schemas import RefusalReason
 from seriatim.services._execution.executor import cut
-from seriatim.services._protocol.errors import Reread, Restart, retired, skippable
+from seriatim.services._protocol.activation import Activation
+from seriatim.services._protocol.errors import Restart, retired
+from seriatim.services._protocol.freeze_timer import FreezeTimer
+from seriatim.services._protocol.holder import Holder
 from seriatim.services._protocol.intervals import Intervals
+from seriatim.services._protocol.log_clock import LogClock
 from seriatim.services._protocol.machine import ServiceMachine
 from seriatim.services._protocol.record_writer import RecordWriter
 from seriatim.services._protocol.sender import POLL_NS, ProbeAck, RecordRefused, Sender
@@ -37,8 +39,6 @@ from seriatim.services._protocol.upgrade import HandOverWait, check_upgrade
 
 log = Log("seriatim.service")
 
-SEND_BATCH = 1024
-"""Outputs per call of the client. It bounds the work that a full window wastes."""
 SLICE_NS, SLICE_ROWS_MIN, SLICE_ROWS_MAX, SLICE_GROWTH = 50_000_000, 64, 4096, 16
 """The active copy executes a batch in slices that take about this long, and sends outputs between them."""
 FINAL_REFUSALS = (
@@ -80,7 +80,11 @@ class Runner:
         self.machine, self.phase = machine, Phase.SYNCING
         self._new_client, self._clock_ns, self._intervals, self._label = new_client, clock_ns, intervals, label
         self._sender: Sender | None = None
-        self._writer: RecordWriter | None = None
+        self._activation: Activation | None = None
+        """Set while it claims the session."""
+        self._holder: Holder | None = None
+        """Set while it is active."""
+        self._log_clock, self._freeze = LogClock(), FreezeTimer(machine, intervals, clock_ns)
         self._takeover, self._upgrade = TakeoverTimer(machine, intervals), HandOverWait(machine, intervals)
         self._turned_ns = self._retry_ns = clock_ns()
         self.sync_probe: ProbeAck | None = None
@@ -89,29 +93,23 @@ class Runner:
         """True if the venue took service records then."""
         self.rejected_messages = 0
         """The number of times that the venue has rejected a message while this copy was active."""
-        self._logged_before_claim = self._logged = 0
-        self._has_announced = self._is_requesting = self._is_stopping = False
-        self._frozen_until_ns = math.inf
-        """The end of a hand-over, or of the attempt to log a failure."""
-        self._offset_ns = -math.inf
-        """Log time minus `clock_ns`. The host's wall clock may be far from the log's."""
+        self._is_requesting = self._is_stopping = False
 
     @property
     def is_idle(self) -> bool:
         """True if it waits only for an input, or for a timer that is not due."""
-        machine, log_now_ns = self.machine, self._clock_ns() + self._offset_ns
+        machine, log_now_ns = self.machine, self._log_clock.at(self._clock_ns())
         if machine.is_frozen or (machine.is_candidate and machine.position is not None):
             return False
         if self.phase is Phase.STANDBY:
             return self._takeover.is_idle(log_now_ns)
-        is_busy = machine.outputs or machine.next_timer_ns <= log_now_ns or (self._writer and self._writer.is_busy)
-        return self.phase is Phase.ACTIVE and not is_busy
+        return self._holder is not None and self._holder.is_idle(log_now_ns)
 
     @property
     def has_ended(self) -> bool:
         """For a frozen machine: true once it has nothing more to send."""
-        if self.phase is Phase.ACTIVE:
-            return self._writer.is_complete if self._writer else not self.machine.outputs
+        if self._holder is not None:
+            return self._holder.has_ended
         return self._is_stopping and self.phase is not Phase.CLAIMING
 
     def stop(self) -> None:
@@ -129,8 +127,8 @@ class Runner:
 
     def apply(self, batch: Events, position: LogPosition) -> None:
         """Execute the next batch. Raises ServiceFailed, Restart, and the errors of `turn`."""
-        machine, began_ns, time_ns = self.machine, self._clock_ns(), position.time_ns or 0
-        self._offset_ns = max(self._offset_ns, time_ns - began_ns)  # the batch may be old
+        began_ns, time_ns = self._clock_ns(), position.time_ns or 0
+        self._log_clock.on_batch(time_ns, began_ns)
         if self.phase is Phase.ACTIVE and len(batch) > SLICE_ROWS_MIN:
             self._apply_in_slices(batch, position)
         else:
@@ -138,19 +136,14 @@ class Runner:
         if self.phase is Phase.STANDBY and time_ns < self._takeover.waiting_since_ns:
             self._turned_ns += self._clock_ns() - began_ns  # the awaited output may be behind this backlog
         self._takeover.on_batch()
-        is_failing = machine.stops_before is not None and machine.is_frozen and not machine.is_candidate
-        if is_failing and (self.sync_probe is None or self._frozen_until_ns == math.inf):
-            self._frozen_until_ns = self._clock_ns() + self._intervals.hand_over_ns(machine.recorded.stored.size_bytes)
+        self._freeze.on_batch(has_synced=self.sync_probe is not None)
 
     def _execute(self, batch: Events, position: LogPosition) -> None:
         machine = self.machine
         machine.apply(batch, position)
-        if machine.rejects and self.phase is Phase.ACTIVE and self._sender is not None:
+        if machine.rejects and self._holder is not None:
             self.rejected_messages += len(machine.rejects)
-            if (reason := machine.rejects[-1]) == RejectReason.OUTPUT_NOT_ALLOWED and machine.outputs:
-                raise machine.denied()
-            if reason in RESEND_REASONS:
-                self._sender.rewind(machine.outputs.logged + 1, reason, self._clock_ns(), self._intervals.settle_ns)
+            self._holder.on_reject(machine.rejects[-1], self._clock_ns())
 
     def _apply_in_slices(self, batch: Events, position: LogPosition) -> None:
         """Each slice ends with a whole command."""
@@ -175,9 +168,9 @@ class Runner:
         now_ns = self._clock_ns()
         elapsed_ns, self._turned_ns = now_ns - self._turned_ns, now_ns
         if self.machine.is_frozen and not self._is_stopping:
-            self._check_frozen(now_ns)
+            self._freeze.check(now_ns, is_active=self.phase is Phase.ACTIVE, has_ended=self.has_ended)
         try:
-            return min(self._turn(now_ns, elapsed_ns), max(self._frozen_until_ns - now_ns, POLL_NS))
+            return min(self._turn(now_ns, elapsed_ns), max(self._freeze.until_ns - now_ns, POLL_NS))
         except (CommandRefused, Disconnected, LogLost, LogonRefused, NoAnswer, SessionEnded) as error:
             self._on_session_error(error, now_ns)
         return 0
@@ -188,7 +181,7 @@ class Runner:
             raise retired(machine)
         if self._sender is not None:
             return self._use_session(self._sender, now_ns)
-        if self._is_stopping or self._is_handing_over:
+        if self._is_stopping or self._freeze.is_handing_over:
             return math.inf
         if self.phase is Phase.STANDBY:
             return self._await_hand_over(now_ns) if machine.is_candidate else self._stand_by(now_ns, elapsed_ns)
@@ -197,26 +190,9 @@ class Runner:
         self._sender = Sender(self._new_client("", False))
         return 0
 
-    @property
-    def _is_handing_over(self) -> bool:
-        return self._frozen_until_ns < math.inf and self.machine.stops_before is None
-
-    def _check_frozen(self, now_ns: int) -> None:
-        machine, is_over = self.machine, now_ns >= self._frozen_until_ns or self.machine.is_overtaken
-        if machine.is_candidate:
-            return
-        if (failure := machine.stops_before) is not None:
-            if machine.is_failure_logged and (self.phase is not Phase.ACTIVE or self.has_ended or is_over):
-                raise skippable(machine, failure)
-            if is_over or self.has_ended:
-                raise failure.error
-        elif self._is_handing_over and (is_over or (self.has_ended and machine.snapshot_error)):
-            log.warning("no new version has taken over; service continues", service=machine.name, seq=machine.seq)
-            raise Reread
-
     def _on_session_error(self, error: Exception, now_ns: int) -> None:
         machine, was_requesting = self.machine, self._is_requesting
-        has_announced = self._has_announced and self.phase is Phase.CLAIMING
+        has_announced = self._activation is not None and self._activation.has_announced
         self.close()
         reason = error.reason if isinstance(error, LogonRefused) else None
         if reason in FINAL_REFUSALS:
@@ -226,7 +202,7 @@ class Runner:
         elif reason == RefusalReason.SESSION_IN_USE:
             self._become_standby()
         else:
-            if self.phase is not Phase.SYNCING and not self._is_handing_over:
+            if self.phase is not Phase.SYNCING and not self._freeze.is_handing_over:
                 log.warning("service has lost its session", service=machine.name, reason=str(error))
             if self.phase is Phase.CLAIMING:
                 self._takeover.back_off()
@@ -244,7 +220,7 @@ class Runner:
         log.info("service stands by", service=self.machine.name, seq=self.machine.seq)
 
     def _stand_by(self, now_ns: int, elapsed_ns: int) -> float:
-        if (wait_ns := self._takeover.until_takeover_ns(now_ns + self._offset_ns, elapsed_ns)) <= 0:
+        if (wait_ns := self._takeover.until_takeover_ns(self._log_clock.at(now_ns), elapsed_ns)) <= 0:
             self._claim(yields=False)  # a hung copy's background thread keeps its logon alive
         return max(wait_ns, 0)
 
@@ -265,21 +241,24 @@ class Runner:
 
     def _claim(self, *, yields: bool) -> None:
         self.close()
-        self.phase, self._logged_before_claim = Phase.CLAIMING, self.machine.outputs.logged
+        self.phase = Phase.CLAIMING
         self._sender = Sender(self._new_client(self.machine.session_name, yields))
+        self._activation = Activation(self.machine, self._sender, self._label)
 
     def _use_session(self, sender: Sender, now_ns: int) -> float:
-        if (ack := sender.poll(now_ns)) is not None:  # stamped at some time since it was sent
-            self._offset_ns = min(max(self._offset_ns, ack.time_ns - now_ns), ack.time_ns - sender.probed_ns)
+        if (ack := sender.poll(now_ns)) is not None:
+            self._log_clock.on_ack(ack.time_ns, sender.probed_ns, now_ns)
         has_read_probe = self._has_read(sender.ack)
-        if self.phase is Phase.ACTIVE:
-            return self._lead(sender, now_ns, has_read_probe=has_read_probe)
-        if not has_read_probe:
+        if self._holder is not None:
+            if not self._holder.needs_start:
+                return self._holder.turn(now_ns, self._log_clock.at(now_ns), has_read_probe=has_read_probe)
+            self._claim(yields=False)
+        elif not has_read_probe:
             return POLL_NS if sender.ack is None else self._intervals.takeover_ns
-        if self.phase is Phase.SYNCING:
+        elif self._activation is None:
             self._on_synced(sender, now_ns)
         else:
-            self._activate(sender, now_ns)
+            self._activate(self._activation, sender, now_ns)
         return 0
 
     def _has_read(self, ack: ProbeAck | None) -> bool:
@@ -313,93 +292,20 @@ class Runner:
         else:
             self._request_hand_over()
 
-    def _activate(self, sender: Sender, now_ns: int) -> None:
-        machine = self.machine
+    def _activate(self, activation: Activation, sender: Sender, now_ns: int) -> None:
+        machine, intervals = self.machine, self._intervals
         if machine.is_candidate and not machine.can_take_over:
             self._request_hand_over()
-            return
-        if machine.is_overtaken:
-            raise Disconnected("another copy has handled later inputs")
-        if not self._has_verified_outputs(sender):
-            return
-        machine.check_new(can_admit=sender.has_records)
-        records: list[bytes] = []
-        if self._can_record(sender) and not self._has_announced:
-            records, self._has_announced = [machine.started(self._label)], True
-            if not machine.is_routine_start:
-                sender.probe(records[0])
-                return
-        self.phase, self._turned_ns = Phase.ACTIVE, now_ns
-        self._writer = RecordWriter(machine, sender, self._intervals, records) if self._has_announced else None
-        details = {"seq": machine.seq, "next_output": sender.next_output, "version": machine.version}
-        log.info("service is active", service=machine.name, **details)
-
-    def _can_record(self, sender: Sender) -> bool:
-        """A copy could not read its own records before its `from_seq`."""
-        return self.machine.read_seq >= self.machine.service.from_seq and sender.has_records
-
-    def _has_verified_outputs(self, sender: Sender) -> bool:
-        machine = self.machine
-        if sender.next_output <= self._logged_before_claim:
-            raise ServiceDiverged(
-                f"service {machine.name} counts {self._logged_before_claim} outputs, but the log has only "
-                f"{sender.next_output - 1}. Its snapshot may be from a copy of release 0.4.0 that exceeded a rate "
-                "limit: remove the snapshots that are newer than that reject",
-                machine.seq,
-            )
-        if sender.next_output <= machine.outputs.logged:
-            raise Disconnected("another copy has taken over")
-        if sender.next_output > machine.outputs.logged + 1 and sender.probes == 1:
-            # A crash of a `relaxed` node may have lost the logon and the outputs that it reported. If so, this fails.
-            sender.probe()
-            return False
-        machine.outputs.check_number(sender.next_output, machine.seq)
-        return True
-
-    def _lead(self, sender: Sender, now_ns: int, *, has_read_probe: bool) -> float:
-        machine, log_now_ns = self.machine, now_ns + self._offset_ns
-        if self._writer is None and not machine.is_frozen and self._can_record(sender):
-            self._claim(yields=False)  # the venue was upgraded, or the log has reached `from_seq`
-            return 0
-        has_sent_all = (self._writer is None or self._writer.flush()) and self._send_outputs(sender, now_ns)
-        wait_ns = self._keep_records(self._writer, now_ns) if self._writer else math.inf
-        if not has_sent_all:
-            return min(wait_ns, max(sender.paused_until_ns - now_ns, POLL_NS))
-        if not has_read_probe:
-            return min(wait_ns, POLL_NS if sender.ack is None else self._intervals.takeover_ns)
-        if (timer_ns := math.inf if machine.is_frozen else machine.next_timer_ns - log_now_ns) <= 0:
-            sender.probe()  # fires the timer
-            return 0
-        return min(wait_ns, timer_ns, self._intervals.settle_ns if machine.outputs else math.inf)
-
-    def _keep_records(self, writer: RecordWriter, now_ns: int) -> float:
-        machine, request = self.machine, self.machine.recorded.hand_over_request
-        timeout_ns = self._intervals.hand_over_ns(machine.recorded.stored.size_bytes)
-        if request is not None and not machine.is_frozen:
-            machine.recorded.hand_over_request = None
-            if machine.position and (machine.position.time_ns or 0) < request.time_ns + timeout_ns:
-                machine.freeze()
-                self._frozen_until_ns = now_ns + timeout_ns
-                log.info("service hands over to a new version", service=machine.name, seq=machine.seq)
-        was_uploading, logged, self._logged = writer.is_uploading, self._logged, machine.outputs.logged
-        wait_ns = writer.turn(now_ns, now_ns + self._offset_ns)
-        if self._frozen_until_ns < math.inf and (was_uploading or writer.is_uploading or self._logged > logged):
-            self._frozen_until_ns = self._clock_ns() + self._intervals.hand_over_ns(writer.uploaded_bytes)
-        return wait_ns
-
-    def _send_outputs(self, sender: Sender, now_ns: int) -> bool:
-        """Send the outputs that are new. Return False if some must wait."""
-        outputs = self.machine.outputs
-        if sender.next_output <= outputs.logged or self.machine.is_overtaken:
-            raise Disconnected("another copy has taken over")
-        while batch := outputs.commands_from(sender.next_output, SEND_BATCH):
-            if sender.send(batch, outputs.logged, now_ns) < len(batch):
-                return False
-        return True
+        elif activation.step():
+            writer = RecordWriter(machine, sender, intervals, activation.queue) if activation.has_announced else None
+            self._activation, self._holder = None, Holder(machine, sender, writer, self._freeze, intervals)
+            self.phase, self._turned_ns = Phase.ACTIVE, now_ns
+            details = {"seq": machine.seq, "next_output": sender.next_output, "version": machine.version}
+            log.info("service is active", service=machine.name, **details)
 
     def close(self) -> None:
         """Give up the session, without waiting."""
-        sender, self._sender, self._writer = self._sender, None, None
-        self._has_announced = self._is_requesting = False
+        sender, self._is_requesting = self._sender, False
+        self._sender = self._activation = self._holder = None
         if sender is not None:
             sender.close()

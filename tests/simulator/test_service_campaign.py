@@ -10,6 +10,7 @@ from seriatim.errors import ServiceDiverged
 from seriatim.services._execution.dispatcher import Dispatcher
 from seriatim.services._execution.executor import Executor
 from seriatim.services._execution.outputs import OutputQueue
+from seriatim.services._protocol.holder import Holder
 from seriatim.services._protocol.machine import ServiceMachine
 from seriatim.services._protocol.record_writer import RecordWriter
 from seriatim.services._protocol.runner import Runner
@@ -24,7 +25,7 @@ BUGS = {
     "takes over without reading the log": (Runner, "_use_session", "self._has_read(sender.ack)", "bool(sender.ack)"),
     "never takes over": (Runner, "_stand_by", "self._claim(yields=False)", "return math.inf"),
     "yields to a hung copy": (Runner, "_stand_by", "yields=False", "yields=True"),
-    "does not wake an idle log": (Runner, "_lead", "sender.probe()", "return math.inf"),
+    "does not wake an idle log": (Holder, "turn", "sender.probe()", "return math.inf"),
     "restores no pending outputs": (ServiceMachine, "restore", "snapshot.pending", "Outputs([], [])"),
     "restores no timers": (Executor, "restore", "Timers(snapshot.timers, snapshot.repeating)", "Timers()"),
     "fires timers only after a batch": (Dispatcher, "run", "timers.next_ns <= item.time_ns", "False"),
