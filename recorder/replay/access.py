@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from seriatim.auth._topics import covers
+from seriatim._core.bus import covers
 from seriatim.recorder.follow.bus_request import BusRequest
 from seriatim.schemas import Roles
 
@@ -19,5 +19,5 @@ def may_follow(wanted: BusRequest | None, roles: Roles, read_topics: Sequence[st
     if wanted.is_for_replies:
         return bool(roles & REQUESTER_ROLES)
     is_only_topics = wanted.is_selective and bool(wanted.topics) and not wanted.recipient
-    is_listed = all(covers(read_topics, topic) for topic in wanted.topics)
+    is_listed = all(covers(set(read_topics), topic) for topic in wanted.topics)
     return Roles.TOPICS in roles and (is_only_topics or wanted.is_private) and is_listed

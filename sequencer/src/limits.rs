@@ -40,7 +40,7 @@ pub const SESSION_QUOTA: Quota = Quota { max: 1 << 20, reserved: 1 << 10 };
 /// first block is written.
 pub const ASSIGNED_RANGES_MAX: usize = 1 << 16;
 
-/// Maximum topics and prefixes on which users may publish or reply, in total. They too are stamped when an epoch opens.
+/// Maximum topics and prefixes in the lists of all users. Those to publish or reply on are stamped when an epoch opens.
 pub const TOPIC_GRANTS_MAX: usize = 1 << 13;
 
 /// Session ids that a `relaxed` epoch may assign before it is granted more. The next epoch skips all of them, because a

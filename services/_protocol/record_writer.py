@@ -4,6 +4,7 @@ import math
 from collections.abc import Iterator
 from itertools import islice
 
+from seriatim._core.bus import FAILURE_CHARS_MAX
 from seriatim.schemas import ServiceFailure, ServiceMark, ServiceSettled
 from seriatim.services._execution.records import encode_record, state_parts
 from seriatim.services._execution.snapshot_format import ServiceId, ServiceSnapshot, encode_snapshot
@@ -15,7 +16,6 @@ PARTS_IN_FLIGHT = 16
 """Outputs wait behind at most this many parts of a snapshot."""
 STATE_BYTES_PER_S, STATE_BYTES_PER_SEQ = 64 << 10, 1 << 10
 """Limits on the snapshots of marks that enter the log. A large state skips some, so that it never fills the log."""
-FAILURE_CHARS_MAX = 512
 
 
 class RecordWriter:

@@ -87,6 +87,8 @@ pub mod bus {
     #[pymodule_export]
     use super::SelectionHandle;
     #[pymodule_export]
+    const FAILURE_CHARS_MAX: usize = sequencer::limits::FAILURE_CHARS_MAX;
+    #[pymodule_export]
     const LOOKUPS_MAX: usize = sequencer::client::reply::LOOKUPS_MAX;
     #[pymodule_export]
     const PAYLOAD_BYTES_MAX: usize = sequencer::limits::PAYLOAD_BYTES_MAX;
@@ -99,6 +101,13 @@ pub mod bus {
     const SERVICES_LOGIC_VERSION: u32 = engine::logic::SERVICES;
     #[pymodule_export]
     const SERVICE_PREFIX: &str = sequencer::session::names::SERVICE_PREFIX;
+    #[pymodule_export]
+    const TOPIC_GRANTS_MAX: usize = sequencer::limits::TOPIC_GRANTS_MAX;
+
+    #[pyfunction]
+    fn covers(entries: BTreeSet<String>, topic: &str) -> bool {
+        sequencer::session::topic_grants::covers(&entries, topic)
+    }
 
     #[pyfunction]
     fn encode<'py>(

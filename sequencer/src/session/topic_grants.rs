@@ -49,9 +49,15 @@ impl TopicGrant {
     }
 }
 
+/// Returns true if a list includes a topic. An entry is a topic, or a prefix with a final `*`.
+pub fn covers(entries: &BTreeSet<String>, topic: &str) -> bool {
+    let is_prefix = |entry: &str| entry.strip_suffix('*').is_some_and(|prefix| topic.starts_with(prefix));
+    entries.contains(topic) || entries.iter().any(|entry| is_prefix(entry))
+}
+
 /// The granted topics and prefixes, by user and right.
 #[derive(Default)]
-pub(crate) struct TopicRights(BTreeMap<(UserName, u8), BTreeSet<Box<str>>>);
+pub(crate) struct TopicRights(BTreeMap<(UserName, u8), BTreeSet<String>>);
 
 impl TopicRights {
     /// Returns true if a user has a right on any topic.
@@ -68,9 +74,7 @@ impl TopicRights {
     }
 
     pub fn allows(&self, user: UserName, right: TopicRight, topic: &str) -> bool {
-        let is_prefix = |entry: &str| entry.strip_suffix('*').is_some_and(|prefix| topic.starts_with(prefix));
-        let entries = self.0.get(&(user, right as u8));
-        entries.is_some_and(|entries| entries.contains(topic) || entries.iter().any(|entry| is_prefix(entry)))
+        self.0.get(&(user, right as u8)).is_some_and(|entries| covers(entries, topic))
     }
 
     pub fn is_empty(&self) -> bool {

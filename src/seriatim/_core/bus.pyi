@@ -7,12 +7,15 @@ from numpy.typing import NDArray
 from seriatim._core.replica import Replica
 
 __all__ = [
+    "FAILURE_CHARS_MAX",
     "LOOKUPS_MAX",
     "PAYLOAD_BYTES_MAX",
     "RESEND_REASONS",
     "SERVICES_LOGIC_VERSION",
     "SERVICE_PREFIX",
+    "TOPIC_GRANTS_MAX",
     "Selection",
+    "covers",
     "encode",
     "encode_probe",
     "excerpt",
@@ -32,10 +35,12 @@ _T = TypeVar("_T")
 
 RESEND_REASONS: Final[tuple[int, ...]]
 """A service sends a message again that was rejected for one of these reasons. Until then it is no logged output."""
+FAILURE_CHARS_MAX: Final[int]
 LOOKUPS_MAX: Final[int]
 PAYLOAD_BYTES_MAX: Final[int]
 SERVICE_PREFIX: Final[str]
 SERVICES_LOGIC_VERSION: Final[int]
+TOPIC_GRANTS_MAX: Final[int]
 
 @final
 class Selection:
@@ -44,6 +49,9 @@ class Selection:
     def __new__(cls, topics: list[str] | None, recipient: int) -> Self: ...
     def messages(self, rows: NDArray[Any], commands: bytes, attribution: bytes, message_type: type[_T]) -> list[_T]:
         """The selected messages whose ack is among the rows. `message_type` is `SequencedMessage`."""
+
+def covers(entries: set[str], topic: str) -> bool:
+    """True if a user's list includes a topic. An entry is a topic, or a prefix with a final `*`."""
 
 def encode(topic: str, payload: bytes, reply_to: int, recipient: int) -> bytes:
     """Encode a `Publish`. Raises ValueError, with the limit."""

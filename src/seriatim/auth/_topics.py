@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, Any
 
-from seriatim._core.bus import Selection
+from seriatim._core.bus import TOPIC_GRANTS_MAX, Selection
 from seriatim.errors import ConfigError
 
 if TYPE_CHECKING:
@@ -14,9 +14,6 @@ TOPICS_LOGIC_VERSION = 9
 
 LIST_ENTRIES_MAX = 256
 """Maximum entries of one list: a replica may compare a message's topic with each."""
-
-ENTRIES_MAX = 8_192
-"""Maximum entries across all users: a node appends them to the log at each start."""
 
 TOPIC_LISTS = {"publish-topics": "publish_topics", "reply-topics": "reply_topics", "read-topics": "read_topics"}
 """The field of `User` for each key of a users file."""
@@ -45,10 +42,6 @@ def topic_lists(user: "User") -> dict[str, list[str]]:
 
 def check_total(users: "Iterable[User]") -> None:
     """Raise ConfigError if the users have too many entries."""
-    if (count := sum(len(entries) for user in users for entries in topic_lists(user).values())) > ENTRIES_MAX:
-        raise ConfigError(f"{count:,} topics are listed; the limit is {ENTRIES_MAX:,} across all users")
-
-
-def covers(entries: Sequence[str], topic: str) -> bool:
-    """True if a list includes a topic."""
-    return any(topic.startswith(entry[:-1]) if entry.endswith("*") else topic == entry for entry in entries)
+    count = sum(len(entries) for user in users for entries in topic_lists(user).values())
+    if count > TOPIC_GRANTS_MAX:
+        raise ConfigError(f"{count:,} topics are listed; the limit is {TOPIC_GRANTS_MAX:,} across all users")
