@@ -8,10 +8,12 @@ from typing import Any
 
 import pytest
 
+from seriatim import open_journal
+from seriatim.dataset.source import JournalRange
 from seriatim.engine import Filled, Rejected
 from seriatim.engine.reference import ReferenceEngine
 from seriatim.journal import JournalReader
-from seriatim.schemas import Side
+from seriatim.schemas import Side, TradingPhase
 from tests.command_line import error_of, output_of
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -82,3 +84,25 @@ class Imported:
     @property
     def findings(self) -> dict[str, int]:
         return {name: found["count"] for name, found in (self.report["differences"] | self.report["left_out"]).items()}
+
+
+def steps(journal: Path, symbol: str = "OAK") -> list[tuple[int, str]]:
+    """The time and a short form of each command of a symbol, such as `new_order 7`, `auction 400` or `closed`."""
+    opened, source, found = open_journal(journal), JournalRange(journal), []
+    kinds = {row["seq"]: row["reported"] for row in opened.trades.select("seq", "reported").to_arrow().to_pylist()}
+    commands = opened.commands.to_arrow()
+    for row, time_ns in zip(commands.to_pylist(), commands["time"].cast("int64").to_pylist(), strict=True):
+        assert row["reject_reason"] is None, row
+        if row["symbol"] != symbol or row["command"] == "define_instrument":
+            continue
+        if row["command"] == "set_phase":
+            with source.replica_at(row["seq"]) as replica:
+                (phase,) = (each["phase"] for each in replica.instruments() if each["id"] == row["instrument"])
+            found.append((time_ns, TradingPhase(phase).name.lower()))
+        elif row["command"] == "report_trade":
+            found.append((time_ns, f"{kinds[row['seq']]} {row['quantity']:.0f}"))
+        elif row["session_name"] == "takers":
+            found.append((time_ns, f"{row['command'].replace('new_order', 'take')} {row['quantity'] or 0:.0f}"))
+        else:
+            found.append((time_ns, f"{row['command']} {row['client_order_id'] or row['orig_client_order_id']}"))
+    return found

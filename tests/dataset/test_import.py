@@ -220,8 +220,8 @@ def test_the_snapshots_of_an_import_equal_those_of_a_replay(tmp_path: Path, monk
     monkeypatch.setattr(snapshot_store, "HISTORY_INTERVAL_COMMANDS", 100)
     monkeypatch.setattr(snapshot_store, "HISTORY_BYTES_PER_COMMAND", 10**6)
     monkeypatch.setattr(itch_reader, "READ_BYTES", 5_000)
-    halt = itch("H", 3, OPEN_NS + 10**9, "8s1s5x", "ELM", "H")
-    journal = Imported(tmp_path, as_itch(random_day(3, 600, ("OAK", "ELM"), is_fifo=False)) + halt).journal
+    halt = itch("H", 3, OPEN_NS + 10**10, "8s1s5x", "ELM", "H")
+    journal = Imported(tmp_path, as_itch(random_day(3, 4_800, ("OAK", "ELM"), is_fifo=False)) + halt).journal
     indices = list(scan(journal).snapshots)
     assert len(indices) > 2
     with JournalReader(journal) as reader, LedgerReplica() as replica:

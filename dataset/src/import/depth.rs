@@ -123,7 +123,7 @@ impl Importer {
             let level = MarketRow { side: side.into(), price, price_offset: 0, quantity, ..*row };
             self.correct_level(&level, self.evidence(row, &level));
         }
-        self.resume_if_possible(row.instrument);
+        self.resume_if_possible(row);
     }
 
     /// Returns the orders of a level that messages name from `row` on, while the level stays in view.

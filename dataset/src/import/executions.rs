@@ -7,9 +7,6 @@ use super::row::{ABSENT, Action, Finding, MarketRow};
 use engine::LiveOrder;
 use engine::command::{Command, NewOrder, OrdType, ReplaceOrder, Side, TimeInForce, TradeKind, TradingPhase};
 
-/// Longest time by which other instruments' messages may run ahead of the fills of a trade.
-const FILL_DELAY_MAX_NS: i64 = 1_000_000;
-
 /// A trade whose fills may still arrive.
 #[derive(Clone, Copy)]
 pub struct OpenTrade {
@@ -17,6 +14,12 @@ pub struct OpenTrade {
     /// The lots that no fill has matched, and their kind.
     rest: i64,
     kind: TradeKind,
+}
+
+impl OpenTrade {
+    pub fn has_aggressor(&self) -> bool {
+        self.row.side != 0
+    }
 }
 
 impl Importer {
@@ -53,10 +56,9 @@ impl Importer {
         if row.quantity > leaves(order) {
             self.absent_prices.set((row.instrument, row.order), price_of(order));
         }
-        let has_both_sides = self.crossing == Crossing::Match;
-        let is_auction = has_both_sides && self.sides.at(row).is_auction;
+        let is_auction = self.crossing == Crossing::Match && self.sides.at(row).is_auction;
         let (matched, finding) = if is_auction { (0, Finding::WhileNotMatching) } else { self.trade(row, order) };
-        if has_both_sides && finding == Finding::WhileNotMatching {
+        if finding == Finding::WhileNotMatching {
             self.sides.at(row).is_auction = true;
         }
         self.report_execution(row, row.quantity - matched);
@@ -84,7 +86,11 @@ impl Importer {
     /// Imports a trade whose fills follow. It alone states the price and the volume.
     pub(super) fn open_trade(&mut self, row: &MarketRow) {
         self.count_volume(row, row.quantity);
-        self.open_trades.insert(row.instrument, OpenTrade { row: *row, rest: row.quantity, kind: TradeKind::Hidden });
+        // An auction's fills may precede its total, and it has none if none of its orders was visible.
+        let is_reopening = self.is_suspended(row.instrument) && !self.is_crossed(row.instrument);
+        let is_auction = row.side == 0 && (is_reopening || self.sides.is_auction(row));
+        let kind = if is_auction { TradeKind::Auction } else { TradeKind::Hidden };
+        self.open_trades.insert(row.instrument, OpenTrade { row: *row, rest: row.quantity, kind });
     }
 
     pub(super) fn fill(&mut self, row: &MarketRow) {
@@ -101,6 +107,7 @@ impl Importer {
         let is_matching = self.log.engine().phase(row.instrument) == Some(TradingPhase::Continuous);
         let Some(&OpenTrade { row: trade, rest, kind }) = self.open_trades.get(&row.instrument) else {
             // Nasdaq's non-printable executions have no trade, because the total of their auction includes them.
+            self.sides.at(row).is_auction = true;
             self.report(row, Finding::AuctionExecution);
             return 0;
         };
@@ -122,22 +129,20 @@ impl Importer {
         matched
     }
 
-    /// Journals the unmatched lots of the open trades that no fill can follow after `next`; of all, at the end.
-    pub(super) fn close_trades(&mut self, next: Option<&MarketRow>) {
-        let is_over = |trade: &&OpenTrade| {
-            next.is_none_or(|next| match next.instrument == trade.row.instrument {
-                true => next.time_ns != trade.row.time_ns || next.action == Action::Trade as u8,
-                false => next.time_ns - trade.row.time_ns > FILL_DELAY_MAX_NS,
-            })
-        };
-        while let Some(&OpenTrade { row, rest, kind }) = self.open_trades.values().find(is_over) {
-            self.open_trades.remove(&row.instrument);
-            match (self.report_trade(&row, rest, kind, side_of(&row)), kind) {
-                (false, _) => self.report(&row, Finding::OutOfRange),
-                (true, TradeKind::Auction) => self.report(&row, Finding::CrossTrade),
-                (true, TradeKind::Hidden) if rest == row.quantity => self.report(&row, Finding::HiddenTrade),
-                _ => {}
-            }
+    /// Journals the unmatched lots of the open trade, unless another of its fills follows `last`.
+    pub(super) fn close_trade(&mut self, last: &MarketRow) {
+        let Some(&OpenTrade { row, rest, kind }) = self.open_trades.get(&last.instrument) else { return };
+        let event = self.later_messages().take_while(|next| next.time_ns == row.time_ns);
+        let actions = event.filter(|next| next.instrument == row.instrument).filter_map(|next| Action::of(next.action));
+        if actions.take_while(|&action| action != Action::Trade).any(|action| action == Action::Fill) {
+            return;
+        }
+        self.open_trades.remove(&row.instrument);
+        match (self.report_trade(&row, rest, kind, side_of(&row)), kind) {
+            (false, _) => self.report(&row, Finding::OutOfRange),
+            (true, TradeKind::Auction) => self.report(&row, Finding::CrossTrade),
+            (true, TradeKind::Hidden) if rest == row.quantity => self.report(&row, Finding::HiddenTrade),
+            _ => {}
         }
     }
 

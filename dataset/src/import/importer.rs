@@ -3,6 +3,7 @@
 use super::depth::Depth;
 use super::executions::OpenTrade;
 use super::log_builder::{BOOK_SESSION, LogBuilder};
+use super::lookahead::Lookahead;
 use super::order_ids::{Aliases, End, OrderKey, RecentOrders, Unreported, UnreportedFills};
 use super::reported_trades::Volume;
 use super::row::{ABSENT, Action, Finding, MarketRow};
@@ -33,7 +34,7 @@ pub enum Crossing {
 
 /// Maximum messages with one timestamp that are reordered together. Only a snapshot of a book has more.
 const EVENT_ROWS_MAX: usize = 1 << 16;
-/// Messages that are read ahead to see what became of a crossing order, or of a level that comes into view.
+/// Messages that are read ahead to see what became of a crossing order, of a level that comes into view, or of a trade.
 const LOOKAHEAD_ROWS: usize = 1 << 12;
 
 /// The output since it was last taken.
@@ -66,7 +67,7 @@ pub struct Importer {
     pub(super) unreported_as_taker: UnreportedFills,
     /// The prices of orders that are not in the book, for their executions.
     pub(super) absent_prices: RecentOrders<i64>,
-    /// By instrument: the last [`Action::Trade`].
+    /// By instrument: the last [`Action::Trade`], while its fills are being imported.
     pub(super) open_trades: BTreeMap<u32, OpenTrade>,
     /// By instrument: the trades without a price that came before any price.
     pub(super) unpriced: BTreeMap<u32, Vec<(MarketRow, TradeKind)>>,
@@ -77,6 +78,8 @@ pub struct Importer {
     pub(super) depth: Depth,
     /// The messages that have not been imported yet. Under [`Crossing::Suspend`], they have one timestamp.
     pub(super) pending: VecDeque<MarketRow>,
+    /// The messages after those, in the feeds that keep at most one event pending.
+    lookahead: Lookahead,
     /// The instrument and time of the last message, if it was a new order.
     pub(super) run_of_adds: Option<(u32, i64)>,
     has_executions: bool,
@@ -107,6 +110,7 @@ impl Importer {
             stale: RecentOrders::default(),
             ended: RecentOrders::default(),
             pending: VecDeque::new(),
+            lookahead: Lookahead::default(),
             run_of_adds: None,
             has_executions: false,
             has_rejects: false,
@@ -125,21 +129,39 @@ impl Importer {
     pub fn apply(&mut self, row: &MarketRow) {
         match self.crossing {
             Crossing::RemoveStale if self.depth.is_given => self.import_pending(LOOKAHEAD_ROWS),
-            Crossing::RemoveStale => return self.import(row),
             Crossing::Match => {
                 self.has_executions |= row.action == Action::Execute as u8;
                 self.has_rounding |= row.finding == Finding::RoundedQuantity as u8;
                 self.has_rejects |= row.action == Action::Reject as u8;
                 self.import_pending(LOOKAHEAD_ROWS);
             }
-            Crossing::Suspend => {
-                let is_later = self.pending.front().is_some_and(|first| first.time_ns != row.time_ns);
-                if is_later || self.pending.len() == EVENT_ROWS_MAX {
-                    self.import_event();
-                }
+            Crossing::Suspend | Crossing::RemoveStale => {
+                self.lookahead.push(row);
+                return self.import_lookahead(LOOKAHEAD_ROWS);
             }
         }
         self.pending.push_back(*row);
+    }
+
+    /// Takes all but the last `kept` messages from the lookahead, and imports those whose event is complete.
+    fn import_lookahead(&mut self, kept: usize) {
+        while self.lookahead.rows.len() > kept {
+            let row = self.lookahead.rows.pop_front().expect("a message was read ahead");
+            if self.crossing == Crossing::RemoveStale {
+                self.import(&row);
+                continue;
+            }
+            self.pending.push_back(row);
+            let is_last = self.lookahead.rows.front().is_none_or(|next| next.time_ns != row.time_ns);
+            if is_last || self.pending.len() == EVENT_ROWS_MAX {
+                self.import_event();
+            }
+        }
+    }
+
+    /// Returns the messages that have been read but not imported.
+    pub(super) fn later_messages(&self) -> impl Iterator<Item = &MarketRow> {
+        self.pending.iter().chain(&self.lookahead.rows)
     }
 
     /// Imports all but the last `kept` pending messages.
@@ -153,20 +175,19 @@ impl Importer {
     /// Imports the messages of one timestamp, beginning with the cancels of orders that nothing else has affected. CME
     /// reports a self-match prevention cancel late: after the fills or the new order that followed it in the book.
     fn import_event(&mut self) {
-        let mut rows = std::mem::take(&mut self.pending);
-        if rows.iter().skip(1).any(|row| row.action == Action::Reduce as u8) {
-            let mut affected = BTreeSet::new();
-            rows.retain(|row| {
+        if self.pending.iter().skip(1).any(|row| row.action == Action::Reduce as u8) {
+            let (mut affected, mut cancels) = (BTreeSet::new(), Vec::new());
+            self.pending.retain(|row| {
                 let goes_first = row.action == Action::Reduce as u8 && !affected.contains(&(row.instrument, row.order));
                 if goes_first {
-                    self.import(row);
+                    cancels.push(*row);
                 } else {
                     affected.extend([(row.instrument, row.order), (row.instrument, row.new_order)]);
                 }
                 !goes_first
             });
+            cancels.into_iter().rev().for_each(|row| self.pending.push_front(row));
         }
-        self.pending = rows;
         self.import_pending(0);
     }
 
@@ -181,7 +202,6 @@ impl Importer {
 
     pub(super) fn import(&mut self, row: &MarketRow) {
         let Some(action) = Action::of(row.action) else { return };
-        self.close_trades(Some(row));
         if self.tape.is_given() {
             self.follow_tape(row, action);
         }
@@ -217,7 +237,10 @@ impl Importer {
             Action::Resume => _ = self.halted.remove(&row.instrument),
             Action::Halt | Action::List => {}
         }
-        self.resume_if_possible(row.instrument);
+        if matches!(action, Action::Trade | Action::Fill) {
+            self.close_trade(row);
+        }
+        self.resume_if_possible(&MarketRow { action: 0, ..*row });
         self.report_unpriced(row);
     }
 
@@ -238,11 +261,8 @@ impl Importer {
 
     /// Ends the log.
     pub fn finish(&mut self) {
-        if self.crossing == Crossing::Suspend {
-            self.import_event();
-        }
+        self.import_lookahead(0);
         self.import_pending(0);
-        self.close_trades(None);
         self.play_tape(None, |_, _| true);
         self.log.close();
     }
@@ -476,17 +496,6 @@ impl Importer {
         self.prepare_book(row, order.side);
         let replace = ReplaceOrder { cl_ord_id, orig_cl_ord_id: order.cl_ord_id, price: row.price, quantity };
         self.enter(row, &Command::Replace(replace));
-    }
-
-    /// Returns to continuous trading once the instrument is neither halted nor crossed.
-    pub(super) fn resume_if_possible(&mut self, instrument: u32) {
-        let is_suspended = self.log.engine().phase(instrument).is_some_and(|phase| phase != TradingPhase::Continuous);
-        if is_suspended
-            && !self.halted.contains(&instrument)
-            && !self.best(instrument, Side::Buy).is_some_and(|bid| self.crosses(instrument, Side::Buy, bid))
-        {
-            self.log.set_phase(instrument, TradingPhase::Continuous);
-        }
     }
 
     pub(super) fn crosses(&self, instrument: u32, side: Side, price: i64) -> bool {

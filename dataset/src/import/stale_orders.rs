@@ -20,6 +20,9 @@ impl Importer {
     /// Cancels the orders that rule out a continuous trade of `order`: those with a better price, and those that cross
     /// it. Stops at an order that the same event names later, as in an auction.
     pub(super) fn make_way(&mut self, row: &MarketRow, order: &LiveOrder) {
+        if self.is_suspended(row.instrument) && self.is_in_auction(row) {
+            return;
+        }
         let price = price_of(order);
         let better = if order.side == Side::Buy { price + 1 } else { price - 1 };
         for (side, limit) in [(opposite(order.side), price), (order.side, better)] {
@@ -30,7 +33,7 @@ impl Importer {
                 self.cancel_stale(row, &other);
             }
         }
-        self.resume_if_possible(row.instrument);
+        self.resume_if_possible(row);
     }
 
     /// Checks a crossing order against the following messages of a file that reports executions. Cancels the crossed

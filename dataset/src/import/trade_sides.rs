@@ -52,6 +52,12 @@ impl TradeSides {
         sides.time_ns = row.time_ns;
         sides
     }
+
+    /// Returns true if an auction has traded at a message's price and time.
+    pub fn is_auction(&self, row: &MarketRow) -> bool {
+        let sides = self.by_price.get(&(row.instrument, row.price, row.price_offset));
+        sides.is_some_and(|sides| sides.is_auction && sides.time_ns == row.time_ns)
+    }
 }
 
 impl Importer {
