@@ -29,6 +29,8 @@ pytestmark = [pytest.mark.system, pytest.mark.serial, pytest.mark.timeout(900)]
 FAULTS = {"kill leader": 6, "pause leader": 6, "kill copy": 12, "pause copy": 11, "hang copy": 11, "kill both": 4}
 BATCH, BATCH_INTERVAL_S = 50, 0.02
 PAYLOAD = re.compile(rb"<(in|ask|reply|done) (\d+) (\d+)>$")
+OUTPUT_BYTES_MAX = 256
+"""A longer command is a part of a snapshot, which may happen to end with a pending output."""
 PHASE = re.compile(r"service (started|is active|stands by|has lost)")
 OUTPUT_FOR = {b"in": ("Front", b"ask"), b"ask": ("Back", b"reply"), b"reply": ("Front", b"done")}
 
@@ -114,7 +116,7 @@ def check_journal(journal: Path, inputs: int) -> list[tuple[int, int]]:
         while follower.next_seq <= end_seq:
             batch = follower.wait(TIMEOUT_S)
             for index, time_ns in enumerate(batch.rows["time_ns"].tolist()):
-                if match := PAYLOAD.search(batch.body(index)):
+                if len(body := batch.body(index)) <= OUTPUT_BYTES_MAX and (match := PAYLOAD.search(body)):
                     kind, number, crc = match[1], int(match[2]), int(match[3])
                     assert number == len(times[kind]), f"{match[0]} is repeated, or follows a gap"
                     assert kind == b"in" or expected.pop((kind, number)) == crc, f"{match[0]} is from a wrong state"
