@@ -1,5 +1,6 @@
 """Draws a backtest: prices with fills, position and profit."""
 
+import math
 from datetime import tzinfo
 from decimal import Decimal
 from pathlib import Path
@@ -10,6 +11,7 @@ from matplotlib import dates
 from matplotlib.figure import Figure
 from numpy.typing import NDArray
 
+from seriatim.dataset.backtesting.costs import Holding
 from seriatim.dataset.backtesting.summary import ProgramActivity
 from seriatim.dataset.chart import ASK, BID, GREY, INK, label_panels
 from seriatim.dataset.journal import Journal
@@ -31,16 +33,15 @@ def check_path(path: Path) -> None:
         raise ConfigError(f"there is no directory {path.parent} for the plot")
 
 
-def draw(activity: ProgramActivity, recorded: Journal, fee_rate: Decimal, symbol: str | None, zone: tzinfo) -> Figure:
+def draw(activity: ProgramActivity, recorded: Journal, symbol: str | None, zone: tzinfo) -> Figure:
     """Three panels over one time axis. The position changes at each fill; prices and profit are sampled."""
     span_ns = activity.journal.source.start_ns, activity.journal.source.end.time_ns
     series = market_series(Journal(recorded.source, DECIMALS_MAX), symbol or activity.busiest_symbol(), span_ns)
     fills = activity.fills_of(series.instrument.id)
     times_ns = fills["time"].cast(pa.int64()).to_numpy()
-    prices, quantities = (fills[name].cast(pa.float64()).to_numpy() for name in ("price", "quantity"))
-    bought = np.where(fills["side"].to_numpy() == "buy", quantities, -quantities)
-    changes = bought, -bought * prices, abs(bought * prices) * float(fee_rate)
-    held, cash, fees = (np.append(0, np.cumsum(each)) for each in changes)
+    prices, is_buy = fills["price"].cast(pa.float64()).to_numpy(), fills["side"].to_numpy() == "buy"
+    holdings = activity.holdings(series.instrument.id)
+    held = [float(holding.position) for holding in holdings]
     edges, times = (dates.date2num(each.astype("datetime64[ns]")) for each in (series.edges_ns, times_ns))
     marks = _mark_prices(series)
 
@@ -50,19 +51,25 @@ def draw(activity: ProgramActivity, recorded: Journal, fee_rate: Decimal, symbol
     figure.suptitle(f"{title}, {len(fills):,} fill{'s' * (len(fills) != 1)}", parse_math=False, fontsize=15)
     price.plot(edges[1:], marks, color=GREY, linewidth=0.9, label="recorded price")
     is_dense = len(fills) > LARGE_MARKERS_MAX
-    for rows, marker, color, label in (bought > 0, "^", BID, "buy"), (bought < 0, "v", ASK, "sell"):
+    for rows, marker, color, label in (is_buy, "^", BID, "buy"), (~is_buy, "v", ASK, "sell"):
         size = 3 if is_dense else 7
         price.plot(times[rows], prices[rows], marker, color=color, markersize=size, label=label, rasterized=is_dense)
     position.step([edges[0], *times, edges[-1]], [*held, held[-1]], where="post", color=INK, linewidth=0.9)
-    filled = np.searchsorted(times_ns, series.edges_ns[1:])
-    gross = cash[filled] + np.where(held[filled] == 0, 0, held[filled] * marks)
-    if fee_rate:
+    sampled = [holdings[count] for count in np.searchsorted(times_ns, series.edges_ns[1:])]
+    net = np.array(list(map(_profit, sampled, marks.tolist())))
+    if any(holding.fees for holding in holdings):
+        gross = net + [float(holding.fees) for holding in sampled]
         profit.plot(edges[1:], gross, color=GREY, linewidth=0.9, label="before fees")
-    profit.plot(edges[1:], gross - fees[filled], color=INK, linewidth=1.2, label=f"at a fee rate of {fee_rate:f}")
+    profit.plot(edges[1:], net, color=INK, linewidth=1.2, label="after fees")
     for panel in price, profit:
         panel.legend(loc="lower right", bbox_to_anchor=(1, 1), ncols=3, frameon=False, borderaxespad=0)
     label_panels(panels, ("Price", "Position", "Profit"), edges, zone)
     return figure
+
+
+def _profit(holding: Holding, mark: float) -> float:
+    profit = holding.profit(None if math.isnan(mark) else Decimal(mark))
+    return math.nan if profit is None else float(profit)
 
 
 def _mark_prices(series: MarketSeries) -> NDArray[np.float64]:

@@ -8,6 +8,8 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from seriatim._common.atomic_files import write_file
 from seriatim._common.extras import optional_extra
+from seriatim.dataset.backtesting.costs import CostSchedule
+from seriatim.dataset.backtesting.costs import parse_fee_rate as parse_fee_rate  # noqa: PLC0414 - a released name
 from seriatim.dataset.journal import Journal
 from seriatim.dataset.times import parse_zone
 from seriatim.errors import ConfigError
@@ -38,9 +40,11 @@ class InstrumentSummary(NamedTuple):
     the price of the last recorded trade in the range; None without one.
     """
     fees: Decimal
-    """The fee rate times the traded value; negative for a rebate."""
+    """The total of the fills' fees; negative for a net rebate."""
     profit: Decimal | None
-    """Sales, minus purchases and fees, plus the position at the mark price. None for a position without a mark."""
+    """Sales, minus purchases, plus the position at the mark price, all times the multiplier, minus the fees. None for a
+    position without a mark.
+    """
 
 
 class Backtest:
@@ -48,19 +52,31 @@ class Backtest:
     ConfigError without pyarrow.
     """
 
-    def __init__(self, *, journal: Journal, recorded: Journal, hash: str, fee_rate: Decimal) -> None:  # noqa: A002
+    def __init__(
+        self,
+        *,
+        journal: Journal,
+        recorded: Journal,
+        hash: str,  # noqa: A002
+        fee_rate: Decimal | None = None,
+        costs: CostSchedule | None = None,
+    ) -> None:
+        if fee_rate is not None and costs is not None:
+            raise ConfigError("fee_rate and costs exclude each other: pass one of them")
         self.journal = journal
         """The commands of the recording and of the program, as an ordinary journal."""
         self.hash = hash
         """The hash of the run. The same recording, program and options give the same hash."""
-        self._recorded, self._fee_rate = recorded, fee_rate
+        self._recorded, self._costs = recorded, costs or CostSchedule(fee_rate=fee_rate)
 
     def __repr__(self) -> str:
         return f"<Backtest of {self._recorded.source}, hash {self.hash}>"
 
     @property
     def fills(self) -> "pa.Table":
-        """The program's fills in log order, without busted ones. A self-trade has a row for each side."""
+        """The program's fills in log order, each with its `fee`, without busted ones. A self-trade has a row for each
+        side.
+        """
         return self._activity.fills
 
     @cached_property
@@ -68,7 +84,7 @@ class Backtest:
         """The totals of each instrument for which the program sent an order, by its latest symbol. A delisted
         instrument whose symbol was reused has its id appended: "OAK (1)".
         """
-        return self._activity.summary(self._recorded, self._fee_rate)
+        return self._activity.summary(self._recorded)
 
     @cached_property
     def rejects(self) -> dict[str, int]:
@@ -90,7 +106,7 @@ class Backtest:
         if path is not None:
             check_path(path := Path(path).expanduser())
         axis_zone = parse_zone(zone or self._recorded.source.zone or UTC)
-        figure = draw(self._activity, self._recorded, self._fee_rate, symbol, axis_zone)
+        figure = draw(self._activity, self._recorded, symbol, axis_zone)
         if path is not None:
             write_file(path, render(figure, as_html=path.suffix.lower() != ".png"))
         return figure
@@ -100,17 +116,4 @@ class Backtest:
         with optional_extra("query"):
             from seriatim.dataset.backtesting.summary import ProgramActivity  # noqa: PLC0415 - optional
 
-        return ProgramActivity(self.journal)
-
-
-def parse_fee_rate(value: Decimal | float | str) -> Decimal:
-    """A fee rate as it was written, so that 0.0001 is exact. Raises ConfigError."""
-    try:
-        if abs(rate := Decimal(str(value))) < 1:
-            return rate
-    except ArithmeticError:
-        pass
-    raise ConfigError(
-        f"the fee rate is {value!r}; it must be a fraction of the traded value between -1 and 1, "
-        "such as 0.0001 for one basis point"
-    )
+        return ProgramActivity(self.journal, self._costs)

@@ -13,7 +13,8 @@ from pathlib import Path
 from tempfile import mkdtemp
 from typing import Any
 
-from seriatim.dataset.backtesting.result import Backtest, parse_fee_rate
+from seriatim.dataset.backtesting.costs import BySymbol, CostSchedule
+from seriatim.dataset.backtesting.result import Backtest
 from seriatim.dataset.backtesting.venue import RecordedVenue
 from seriatim.dataset.importing.new_journal import new_journal
 from seriatim.dataset.journal import Journal, open_journal
@@ -42,7 +43,13 @@ def backtest(
     symbols: Iterable[str] = (),
     order_latency_s: float = 0,
     market_data_latency_s: float = 0,
-    fee_rate: Decimal | float | str = 0,
+    fee_rate: BySymbol = None,
+    maker_fee_rate: BySymbol = None,
+    taker_fee_rate: BySymbol = None,
+    fee_per_lot: BySymbol = None,
+    maker_fee_per_lot: BySymbol = None,
+    taker_fee_per_lot: BySymbol = None,
+    multiplier: BySymbol = None,
     seed: int = 0,
 ) -> Backtest:
     """Run `program`, an async function without arguments or a coroutine, against the orders recorded in `journal`.
@@ -50,7 +57,13 @@ def backtest(
     The program starts at `since`, with the books of that moment, and its clients and receivers connect to the backtest.
     At `until` it is cancelled, and may clean up. If it returns earlier, the recording plays on. `symbols` selects
     instruments. Commands and their events each take `order_latency_s`; market data takes `market_data_latency_s`.
-    `fee_rate` is a fraction of the traded value, and `seed` determines the program's random numbers.
+    `seed` determines the program's random numbers.
+
+    A fill's value is its price times its quantity times `multiplier`. It pays `fee_rate` of that value, plus
+    `fee_per_lot` for each lot, which is the instrument's lot size and the unit of `NewOrder.quantity`. For fees that
+    differ between resting and incoming orders, give the `maker_` and `taker_` arguments instead; a fill in an auction
+    pays the taker's. A negative fee is a rebate. Each of these is a number, or a mapping such as
+    `{"ES": 50, "MES": 5}`, whose key None stands for all other symbols. The default is no fee, and a multiplier of 1.
 
     The resulting journal appears in the new directory `out` once it is complete; by default it is temporary.
 
@@ -64,8 +77,18 @@ def backtest(
             _latency_ns("order", order_latency_s, ORDER_LATENCY_MAX_S),
             _latency_ns("market data", market_data_latency_s, MARKET_DATA_LATENCY_MAX_S),
         )
-        rate, selected = parse_fee_rate(fee_rate), _symbols(symbols)
+        costs = CostSchedule(
+            fee_rate=fee_rate,
+            maker_fee_rate=maker_fee_rate,
+            taker_fee_rate=taker_fee_rate,
+            fee_per_lot=fee_per_lot,
+            maker_fee_per_lot=maker_fee_per_lot,
+            taker_fee_per_lot=taker_fee_per_lot,
+            multiplier=multiplier,
+        )
+        selected = _symbols(symbols)
         recorded = (journal if isinstance(journal, Journal) else open_journal(journal)).between(since, until)
+        costs.check_symbols(recorded)
         temporary = _TemporaryFolder() if out is None else None
         folder = temporary.path if temporary else Path(out or "").expanduser().absolute()
         if folder.resolve().is_relative_to(recorded.source.folder.resolve()):
@@ -77,7 +100,7 @@ def backtest(
     recorded.source.on_progress = None
     source = _ResultRange(folder, zone=recorded.source.zone)
     source.temporary = temporary
-    return Backtest(journal=recorded._with(source), recorded=recorded, hash=state.header_hash[:8].hex(), fee_rate=rate)
+    return Backtest(journal=recorded._with(source), recorded=recorded, hash=state.header_hash[:8].hex(), costs=costs)
 
 
 class _TemporaryFolder:

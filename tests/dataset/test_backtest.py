@@ -523,6 +523,7 @@ async def ignore_the_end() -> None:
         *(({name: 1.5}, ConfigError) for name in ("journal", "out", "seed", "symbols", "fee_rate")),
         ({"market_data_latency_s": float("inf")}, ConfigError),
         ({"symbols": ["ELM"]}, InstrumentLookupError),
+        ({"multiplier": {"ELM": 50}, "program": partial(fail, ZeroDivisionError)}, InstrumentLookupError),
         ({"since": "noon"}, InvalidMoment),
         ({"since": 5}, ConfigError),
     ],

@@ -8,6 +8,7 @@ import numpy as np
 import pytest
 
 from seriatim import open_journal
+from seriatim.dataset.backtesting.costs import CostSchedule
 from seriatim.dataset.backtesting.result import RECORDING_USER, Backtest, parse_fee_rate
 from seriatim.engine import (
     AmendInstrument,
@@ -38,13 +39,13 @@ DAY = (
 """Buys 10 at 10.11, sells 4 at 9.90, has a trade busted, trades 1 with itself at 10.10, and leaves the best bid."""
 
 
-def result_of(folder: Path, *commands: tuple[int, Any], fee_rate: float = 0) -> Backtest:
+def result_of(folder: Path, *commands: tuple[int, Any], **costs: Any) -> Backtest:
     entries = [entry(START_NS + SECOND * at, *command) for at, command in enumerate(commands, 1)]
     journal, recorded = (
         open_journal(write(folder / name, opening(users=USERS) + [each for each in entries if each.session in senders]))
         for name, senders in (("result", USERS), ("recorded", [MARKET]))
     )
-    return Backtest(journal=journal, recorded=recorded, hash="", fee_rate=parse_fee_rate(fee_rate))
+    return Backtest(journal=journal, recorded=recorded, hash="", costs=CostSchedule(**costs))
 
 
 @pytest.mark.parametrize(("fee_rate", "fees", "profit"), [(0.001, "0.1609", "-1.6309"), (-0.01, "-1.609", "0.139")])
@@ -83,6 +84,65 @@ def test_totals_follow_an_amendment_and_not_a_reused_symbol(tmp_path: Path):
     assert (summary["ELM"].orders, summary["ELM"].position, summary["ELM"].profit) == (2, 8, Decimal("16.9"))
 
 
+@pytest.mark.parametrize(
+    ("costs", "fees", "profit"),
+    [
+        ({"maker_fee_rate": -0.001, "taker_fee_rate": "0.003"}, "0.3033 0.1188 0.0303 -0.0101", "-1.9123"),
+        ({"maker_fee_per_lot": -0.002, "taker_fee_per_lot": 0.003}, "0.03 0.012 0.003 -0.002", "-1.513"),
+        ({"multiplier": 50, "fee_per_lot": 0.85, "taker_fee_rate": 0.001}, "13.555 5.38 1.355 0.85", "-94.64"),
+        ({"fee_per_lot": {None: 1, "ELM": 9}, "maker_fee_per_lot": {"OAK": 0}}, "10 4 1 0", "-16.47"),
+        ({"taker_fee_per_lot": 9, "fee_per_lot": {"OAK": 1}, "multiplier": {"ELM": 5}}, "10 4 1 1", "-17.47"),
+    ],
+)
+def test_each_fill_pays_the_fees_of_its_role_and_symbol(tmp_path: Path, costs: dict, fees: str, profit: str):
+    result, expected = result_of(tmp_path, *DAY, **costs), list(map(Decimal, fees.split()))
+    with localcontext(prec=2):
+        fills, totals = result.fills, result.summary["OAK"]
+    assert fills["liquidity"].to_pylist() == ["removed", "removed", "removed", "added"]
+    assert fills["fee"].to_pylist() == expected
+    assert (totals.position, totals.fees, totals.profit) == (6, sum(expected), Decimal(profit))
+
+
+def test_a_fill_in_an_auction_pays_the_takers_fees(tmp_path: Path):
+    auction, trading = ((MARKET, SetPhase(each)) for each in (TradingPhase.PRE_OPEN, TradingPhase.CONTINUOUS))
+    result = result_of(tmp_path, auction, BUY_TEN, ASK, trading, maker_fee_per_lot=-1, taker_fee_per_lot=2)
+    assert result.fills.select(["liquidity", "fee"]).to_pylist() == [{"liquidity": "auction", "fee": 20}]
+
+
+def test_a_lot_is_the_lot_size_at_the_fill_and_costs_follow_a_renamed_instrument(tmp_path: Path):
+    amendment = MARKET, AmendInstrument(1, Instrument(3, "ASH", Decimal(1), Decimal(100)))
+    later = (MARKET, NewOrder(8, 3, Side.BUY, 9, 11)), (FIRST, NewOrder(7, 3, Side.SELL, 3, 11))
+    day = ASK, BUY_TEN, amendment, *later
+    fills = result_of(tmp_path, *day, fee_per_lot={"OAK": 0.5}).fills
+    assert (fills["quantity"].to_pylist(), fills["fee"].to_pylist()) == ([10, 300], [5, Decimal("1.5")])
+    with pytest.raises(ConfigError, match="another of its symbols"):
+        CostSchedule(multiplier={"OAK": 2, "ASH": 3}).check_symbols(open_journal(tmp_path / "recorded"))
+
+
+@pytest.mark.parametrize("rate", [1 / 3_000, Decimal.from_float(0.0001), "1e-150"])
+def test_a_rate_with_many_digits_gives_fees_that_add_up(tmp_path: Path, rate: Any):
+    result = result_of(tmp_path, *DAY, fee_rate=rate)
+    with localcontext(prec=200):
+        assert sum(result.fills["fee"].to_pylist()) == result.summary["OAK"].fees
+        assert abs(result.summary["OAK"].fees - Decimal("160.9") * Decimal(str(rate))) < Decimal("1e-70")
+
+
+@pytest.mark.parametrize(
+    ("costs", "message"),
+    [
+        ({"fee_rate": 0, "maker_fee_rate": 0.1}, "contradicts the maker fee rate"),
+        ({"fee_per_lot": {"OAK": 1}, "taker_fee_per_lot": {"OAK": 2}}, "contradicts the taker fee per lot of OAK"),
+        ({"taker_fee_rate": {"OAK": 2}}, "the taker fee rate of OAK is 2"),
+        ({"multiplier": {1: 50}}, "keys must be symbols"),
+        *(({"multiplier": each}, "above 0") for each in (0, -5, "nan", True, [50], {"OAK": None})),
+        *(({"fee_per_lot": each}, "amount of currency") for each in ("$1", "inf", "1e99")),
+    ],
+)
+def test_invalid_or_contradictory_costs_are_refused(costs: dict, message: str):
+    with pytest.raises(ConfigError, match=message):
+        CostSchedule(**costs)
+
+
 @pytest.mark.parametrize("rate", ["1bp", "nan", float("inf"), 1, -2, None])
 def test_an_invalid_fee_rate_is_refused(rate: Any):
     with pytest.raises(ConfigError, match="fraction of the traded value"):
@@ -91,13 +151,15 @@ def test_an_invalid_fee_rate_is_refused(rate: Any):
 
 @pytest.mark.system
 def test_the_plot_ends_at_the_totals_of_the_summary(tmp_path: Path):
-    figure = result_of(tmp_path, *DAY, fee_rate=0.001).plot(tmp_path / "plot.html", zone="New York")
+    figure = result_of(tmp_path, *DAY, fee_rate=0.001, maker_fee_per_lot=-1, multiplier=10).plot(
+        tmp_path / "plot.html", zone="New York"
+    )
     (_, buys, sells), (position,), (gross, net) = (
         [np.asarray(line.get_ydata()).tolist() for line in panel.lines] for panel in figure.axes
     )
     assert (buys, sells) == (pytest.approx([10.11, 10.10]), pytest.approx([9.9, 10.10]))
     assert position == [0, 10, 6, 5, 6, 6]
-    assert (net[0], gross[-1], net[-1]) == pytest.approx((0, -1.47, -1.6309))
+    assert (net[0], gross[-1], net[-1]) == pytest.approx((0, -14.7, -15.309))
     assert "<title>Backtest of OAK from 2026-01-05 09:30" in (tmp_path / "plot.html").read_text()
 
 

@@ -2,6 +2,7 @@
 
 import json
 import sys
+from collections.abc import Callable
 from contextlib import redirect_stdout
 from decimal import Decimal
 from functools import partial
@@ -17,7 +18,7 @@ from seriatim.dataset.times import Moment
 from seriatim.tools.journal.options import JOURNAL, KEY_FILE
 from seriatim.tools.options.moments import range_options, typed_zone
 from seriatim.tools.options.param_types import Duration, Integer, NonEmptyPath
-from seriatim.tools.options.shared import option
+from seriatim.tools.options.shared import F, option
 from seriatim.tools.output import progress
 
 if TYPE_CHECKING:
@@ -29,6 +30,24 @@ class Latency(Duration):
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> float:
         return 0 if value in ("0", "0us", "0ms", "0s") else super().convert(value, param, ctx)
+
+
+def _by_symbol(_: click.Context, parameter: click.Parameter, texts: tuple[str, ...]) -> dict[str | None, str]:
+    """The values of a cost option by symbol, with None for all symbols."""
+    amounts: dict[str | None, str] = {}
+    for text in texts:
+        name, separator, amount = text.rpartition("=")
+        symbol = name if separator else None
+        may_repeat = parameter.name == "fee_rate" and symbol is None  # in 0.4.0, the last one counts
+        if amounts.get(symbol, amount) != amount and not may_repeat:
+            raise click.BadParameter(f"{symbol or 'every symbol'} has both {amounts[symbol]} and {amount}; give one.")
+        amounts[symbol] = amount
+    return amounts
+
+
+def cost_option(name: str, unit: str, description: str) -> Callable[[F], F]:
+    """An option that takes an amount for all symbols, and amounts for single ones."""
+    return option(name, multiple=True, callback=_by_symbol, metavar=f"[SYMBOL=]{unit}", help=description)
 
 
 @click.command("backtest", short_help="Run a trading program against the journal.")
@@ -48,7 +67,13 @@ class Latency(Duration):
     help="One-way delay of the program's commands, and of their events, such as 500us.",
 )
 @option("--market-data-latency", "market_data_latency_s", type=Latency(), default="0", help="Delay of market data.")
-@option("--fee-rate", default="0", metavar="FRACTION", help="Fee as a fraction of traded value; negative for a rebate.")
+@cost_option("--fee-rate", "FRACTION", "Fee as a fraction of the traded value.")
+@cost_option("--maker-fee-rate", "FRACTION", "The same, only for resting orders.")
+@cost_option("--taker-fee-rate", "FRACTION", "The same, only for incoming orders and auctions.")
+@cost_option("--fee-per-lot", "AMOUNT", "Fee for each lot, which is the instrument's lot size.")
+@cost_option("--maker-fee-per-lot", "AMOUNT", "The same, only for resting orders.")
+@cost_option("--taker-fee-per-lot", "AMOUNT", "The same, only for incoming orders and auctions.")
+@cost_option("--multiplier", "NUMBER", "Contract multiplier: a fill's value is price * quantity * NUMBER. [default: 1]")
 @option("--seed", type=Integer(0, U64_MAX), default=0, help="Seed of the program's random numbers.")
 @KEY_FILE
 @option("--json", "as_json", is_flag=True, help="Print the result as JSON, and the program's output to stderr.")
@@ -74,11 +99,16 @@ def backtest_command(
     Positions are marked at the recording's last mid price, or without one at its last trade. The plot shows the
     instrument with the most fills.
 
+    A fill pays its fee rate plus its fee per lot, and a negative fee is a rebate. Repeat these options and --multiplier
+    with SYMBOL= for the symbols that differ.
+
     \b
     Examples:
       seriatim journal backtest aapl market_maker.py --plot result.png
       seriatim journal backtest aapl bot.py:trade --order-latency 1ms --out result
       seriatim journal backtest aapl bots.quoter --fee-rate 0.0001 -- --size 100
+      seriatim journal backtest aapl bot.py --maker-fee-per-lot -0.002 --taker-fee-per-lot 0.003
+      seriatim journal backtest cme bot.py --multiplier ESH5=50 --multiplier MESH5=5 --fee-per-lot 0.85
     """
     from seriatim.dataset.backtesting.run import backtest  # noqa: PLC0415 - loads NumPy and the engine
     from seriatim.dataset.journal import open_journal  # noqa: PLC0415

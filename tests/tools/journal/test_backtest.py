@@ -61,6 +61,26 @@ def test_a_script_gets_its_arguments_and_does_not_print_into_the_json(program: s
     assert (totals["orders"], totals["position"], totals["profit"]) == (1, "3", "3")
 
 
+@pytest.mark.parametrize(
+    ("options", "fees", "profit"),
+    [
+        ("--maker-fee-per-lot -0.002 --taker-fee-per-lot 0.003", "-0.006", "3.006"),
+        ("--multiplier 2 --multiplier OAK=50 --multiplier ELM=5 --fee-per-lot 0.85", "2.55", "147.45"),
+        ("--maker-fee-rate OAK=0.001 --taker-fee-rate 0.5", "0.3", "2.7"),
+        ("--fee-rate 0.5 --fee-rate 0.001", "0.3", "2.7"),
+    ],
+)
+def test_costs_are_given_for_all_symbols_or_for_one(options: str, fees: str, profit: str):
+    result = json.loads(output_of(*BACKTEST, "strategy.py", "--json", *options.split(), "--", "--lots", 3))
+    assert (result["summary"]["OAK"]["fees"], result["summary"]["OAK"]["profit"]) == (fees, profit)
+
+
+def test_costs_that_cannot_apply_are_refused_before_the_run():
+    assert "did you mean 'OAK'" in error_of(*BACKTEST, "strategy.py", "--multiplier", "oak=5")
+    assert "contradicts" in error_of(*BACKTEST, "strategy.py", "--fee-rate", "0.1", "--taker-fee-rate", "0.2")
+    assert "has both 5 and 6" in error_of(*BACKTEST, "strategy.py", "--multiplier=OAK=5", "--multiplier=OAK=6", code=2)
+
+
 @pytest.mark.parametrize("options", ["--order-latency 1.1s", "--until 9:30:02 --zone EST", "--since 11"])
 def test_latency_and_range_make_the_order_miss_the_seller(options: str):
     result = json.loads(output_of(*BACKTEST, "strategy.py", "--json", *options.split(), "--", "--lots", 3))
