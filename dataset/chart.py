@@ -106,8 +106,9 @@ def _draw_depth(
 ) -> None:
     tick, lot = float(series.instrument.tick_size), float(series.instrument.lot_size)
     prices = np.concatenate((bids, asks, series.last / tick))
+    panel.set_title(series.coverage.caveat, loc="left", fontsize=10)
     if not len(series.depth):
-        panel.text(0.5, 0.5, "The book was empty at the end of every interval", ha="center", transform=panel.transAxes)
+        panel.text(0.5, 0.5, "No interval ends with a known order in the book", ha="center", transform=panel.transAxes)
         return
     ticks = series.depth["price"]
     step = int(np.gcd.reduce(ticks - ticks[0])) or 1  # prices may all be multiples of several ticks

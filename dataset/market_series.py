@@ -12,6 +12,7 @@ from numpy.typing import NDArray
 
 from seriatim._core.book_history import DepthSampler
 from seriatim.dataset._valid_trades import valid_trades
+from seriatim.dataset.coverage import Coverage, Extent, coverage_of
 from seriatim.dataset.identity import current_ids, holders_of, instruments_at
 from seriatim.dataset.times import SECOND_NS
 from seriatim.engine import Instrument, Side
@@ -52,6 +53,8 @@ class MarketSeries:
     """The part of `volume` that was matched elsewhere."""
     depth: NDArray[np.void]
     """The book at the end of each interval, as `DEPTH_ROW`s in ticks and lots."""
+    coverage: Coverage
+    """The part of the exchange's book that `depth` has."""
 
     @property
     def edges_ns(self) -> NDArray[np.int64]:
@@ -67,12 +70,13 @@ class MarketSeries:
 
 
 def market_series(
-    journal: "Journal", symbol: str | None = None, span_ns: tuple[int, int] | None = None
+    journal: "Journal", symbol: str | None = None, span_ns: tuple[int, int] | None = None, *, is_raw: bool = False
 ) -> MarketSeries:
     """The series of an instrument, by default the one whose quote changed most often, from its first change to its
     last, across amendments. Raises ConfigError if no quote changed, and InstrumentLookupError for an unknown symbol.
 
-    `span_ns` replaces the times of the first and the last change.
+    `span_ns` replaces the times of the first and the last change. Of an import, the depth has only what its file
+    vouches for, unless `is_raw`.
     """
     instruments = instruments_at(journal.source, journal.last_seq)
     current = current_ids(instruments)
@@ -90,15 +94,25 @@ def market_series(
     width_ns = next(width for width in WIDTHS_NS if last_ns // width - first_ns // width < INTERVALS_MAX)
     start_ns = first_ns - first_ns % width_ns
     ends_ns = range(start_ns + width_ns - 1, last_ns + width_ns, width_ns)
-    sampler = DepthSampler(min(ids), LEVELS_MAX, ends_ns)
-    with journal.source.replay() as (replica, runs):
-        for run in runs:
-            sampler.apply(replica.release(), run.data)
-        depth = np.frombuffer(sampler.finish(replica.release()), DEPTH_ROW)
+    coverage = Coverage() if is_raw else coverage_of(journal.source)
+    depth = _sample_depth(journal, min(ids), ends_ns, coverage)
     instrument = _to_common_sizes(depth, instrument, instruments)
     bars = (np.full(len(ends_ns), initial) for initial in (np.nan, np.nan, np.nan, 0.0, 0.0))
-    series = MarketSeries(instrument, start_ns, width_ns, 0, *bars, depth=depth)
+    series = MarketSeries(instrument, start_ns, width_ns, 0, *bars, depth=depth, coverage=coverage)
     return replace(series, trades=_add_trades(journal, series, ids))
+
+
+def _sample_depth(journal: "Journal", instrument: int, ends_ns: range, coverage: Coverage) -> NDArray[np.void]:
+    """The covered levels at each time. The proof of an order may come after the range."""
+    needs_proof, levels = coverage.extent == Extent.CHANGES, coverage.levels or LEVELS_MAX
+    sampler = DepthSampler(instrument, LEVELS_MAX if needs_proof else levels, ends_ns, journal.last_seq, needs_proof)
+    with (journal.source.to_end() if needs_proof else journal.source).replay() as (replica, runs):
+        for run in runs:
+            if sampler.apply(replica.release(), run.data):
+                break
+        depth = np.frombuffer(sampler.finish(replica.release()), DEPTH_ROW)
+    sides = depth["sample"].astype(np.int64) * len(Side) + depth["side"]
+    return depth[np.arange(len(depth)) - np.searchsorted(sides, sides) < levels]
 
 
 def _to_common_sizes(depth: NDArray[np.void], latest: Instrument, instruments: InstrumentTable) -> Instrument:

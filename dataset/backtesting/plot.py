@@ -36,7 +36,8 @@ def check_path(path: Path) -> None:
 def draw(activity: ProgramActivity, recorded: Journal, symbol: str | None, zone: tzinfo) -> Figure:
     """Three panels over one time axis. The position changes at each fill; prices and profit are sampled."""
     span_ns = activity.journal.source.start_ns, activity.journal.source.end.time_ns
-    series = market_series(Journal(recorded.source, DECIMALS_MAX), symbol or activity.busiest_symbol(), span_ns)
+    symbol = symbol or activity.busiest_symbol()
+    series = market_series(Journal(recorded.source, DECIMALS_MAX), symbol, span_ns, is_raw=True)  # the summary's marks
     fills = activity.fills_of(series.instrument.id)
     times_ns = fills["time"].cast(pa.int64()).to_numpy()
     prices, is_buy = fills["price"].cast(pa.float64()).to_numpy(), fills["side"].to_numpy() == "buy"

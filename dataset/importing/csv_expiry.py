@@ -29,6 +29,8 @@ class Expiries:
         expired: list[tuple[int, int, int, int]] = []
         fields = (rows[name].tolist() for name in ("time_ns", "instrument", "order", "action", "time_in_force"))
         for index, (time_ns, instrument, order, action, duration) in enumerate(zip(*fields, strict=True)):
+            if not action:
+                continue
             key, deadline_ns = (instrument, order), expire_times_ns[index]
             if action in (Action.DELETE, Action.DELETE_REST):
                 self._forget(key)

@@ -1,6 +1,5 @@
 """Chooses a lot size within the engine's limits, and rounds the quantities that are finer."""
 
-from collections import Counter
 from decimal import Decimal
 
 import numpy as np
@@ -30,20 +29,19 @@ def finest_lot_size(decimals: int, largest: Decimal) -> Decimal:
 class Rounding:
     """Rounds each order's open quantity instead of its changes, so that fills which add up to it leave nothing."""
 
-    def __init__(self, skipped: Counter[str]) -> None:
-        self._skipped = skipped
+    def __init__(self) -> None:
         self._open: dict[OrderKey, tuple[Decimal, int]] = {}
         """The exact and the rounded open lots of each order that the file has not ended."""
 
     def apply(self, rows: np.ndarray, exact: list[Decimal | None]) -> np.ndarray:
-        """The rows with their `exact` lots rounded. Those that round to nothing are counted in `skipped`."""
+        """The rows with their `exact` lots rounded. Those that round to nothing are left out."""
         events = []
         fields = (rows[name].tolist() for name in ("instrument", "order", "action"))
         for index, (instrument, order, action, value) in enumerate(zip(*fields, exact, strict=True)):
             was_open = (key := (instrument, order)) in self._open
-            lots = self._round(key, action, value)
-            if value and not lots:
-                self._skipped["below_lot_size"] += 1
+            lots = self._round(key, action, value) if action else ABSENT
+            if not action or (value and not lots):
+                events.append((index, 0, lots, int(rows["finding"][index]) or Finding.BELOW_LOT_SIZE))
             else:
                 events.append(
                     (index, action, lots, Finding.ROUNDED_QUANTITY * (lots not in (ABSENT, UNITS_MAX, value)))

@@ -1,15 +1,17 @@
 """Derives events from rows that state an order's status and totals, as execution reports do."""
 
-from collections import Counter, OrderedDict
+from collections import OrderedDict
 from dataclasses import dataclass
 from decimal import Decimal
 from typing import NamedTuple
 
 from seriatim.dataset.importing.csv_words import Meaning
-from seriatim.dataset.importing.rows import ADDS, Action, OrderKey
+from seriatim.dataset.importing.rows import ABSENT, ADDS, Action, Finding, OrderKey
 
 Event = tuple[int, Decimal | None]
 """An `Action` and its quantity."""
+Outcome = list[Event] | Finding
+"""A row's events, or the reason why it has none."""
 NAME_THE_FILL = (
     "name the column of this fill's quantity with --column last_quantity=NAME, that of all fills so far with "
     "--column filled=NAME, or that of the open quantity with --column remaining=NAME"
@@ -38,52 +40,47 @@ class _Order:
 
 
 class OrderStates:
-    """The orders that a file has entered and not ended. Rows without an event are counted in `skipped`."""
+    """The orders that a file has entered and not ended."""
 
-    def __init__(self, skipped: Counter[str]) -> None:
+    def __init__(self) -> None:
         self._orders: dict[OrderKey, _Order] = {}
-        self._skipped = skipped
         self._filled: OrderedDict[OrderKey, None] = OrderedDict()
         self._time_ns = 0
         self._ended_early: dict[OrderKey, Decimal | None] = {}
         """The quantities of the unknown orders that have ended at `_time_ns`. Sorting by time may shuffle such rows."""
 
-    def events(self, time_ns: int, key: OrderKey, meaning: Meaning, price: int, row: Quantities) -> list[Event]:
-        """The events of the next row. Raises ValueError if the quantity of a fill is uncertain."""
+    def events(self, time_ns: int, key: OrderKey, meaning: Meaning, price: int, row: Quantities) -> Outcome:
+        """The outcome of the next row. Raises ValueError if the quantity of a fill is uncertain."""
         action, order = meaning.action, self._orders.get(key)
         if action == Action.CLEAR:
             self._orders = {other: each for other, each in self._orders.items() if other[0] != key[0]}
             return [(action, None)]
         if order is None and self._follows_its_end(time_ns, key, meaning, row):
-            self._skipped["after_its_end"] += 1
-            return []
+            return Finding.AFTER_ITS_END
         if action in ADDS and (order is None or not meaning.is_state):
             return self._add(key, meaning, price, row)
         if action == Action.REJECT and (order is None or order.filled or row.quantity not in (None, order.open)):
-            self._skipped["rejected_by_exchange"] += 1
-            return []
+            return Finding.REJECTED_BY_EXCHANGE
         if order is None:
             return self._change_unknown(key, meaning, price, row)
-        if not (events := _change(order, meaning, price, row)):
-            self._skipped["no_change"] += 1
+        events = _change(order, meaning, price, row)
         if order.open <= 0:
             del self._orders[key]
             if order.filled:
                 self._note_filled(key)
-        return events
+        return events or Finding.NO_CHANGE
 
-    def _change_unknown(self, key: OrderKey, meaning: Meaning, price: int, row: Quantities) -> list[Event]:
+    def _change_unknown(self, key: OrderKey, meaning: Meaning, price: int, row: Quantities) -> Outcome:
         if meaning.action == Action.EXECUTE:
             return self._fill_unknown(key, meaning, price, row)
         if meaning.action == Action.MODIFY and (size := row.remaining or row.quantity):
             self._orders[key] = _Order(price, size, row.filled or Decimal(0))
         return [(meaning.action, row.quantity if row.remaining is None else row.remaining)]
 
-    def _fill_unknown(self, key: OrderKey, meaning: Meaning, price: int, row: Quantities) -> list[Event]:
+    def _fill_unknown(self, key: OrderKey, meaning: Meaning, price: int, row: Quantities) -> Outcome:
         """The execution of an order that is older than the file, or has ended. Its earlier fills are unknown."""
         if key in self._filled and (meaning.is_state or ("filled" in meaning.terms and not row.last_quantity)):
-            self._skipped["no_change"] += 1
-            return []
+            return Finding.NO_CHANGE
         filled = row.filled
         if filled is None and meaning.is_state and row.quantity and row.remaining is not None:
             filled = row.quantity - row.remaining
@@ -135,7 +132,7 @@ def _change(order: _Order, meaning: Meaning, price: int, row: Quantities) -> lis
             return [*events, (Action.DELETE_REST, None)]
         return [(Action.REJECT if action == Action.REJECT else Action.DELETE, rest if row.quantity else row.remaining)]
     if fill:
-        return events
+        return events + _change_with_fill(order, meaning, price, row)
     quantity = row.remaining
     if quantity is None and row.quantity is not None:
         quantity = row.quantity - order.filled * order.states_total
@@ -144,6 +141,18 @@ def _change(order: _Order, meaning: Meaning, price: int, row: Quantities) -> lis
         return []
     order.price, order.open = price, quantity
     return [(Action.MODIFY, quantity)]
+
+
+def _change_with_fill(order: _Order, meaning: Meaning, price: int, row: Quantities) -> list[Event]:
+    """The event for what a row states beyond its fill: an amendment, or an open quantity that is lower still."""
+    before, rest = order.open, order.open if row.remaining is None else row.remaining
+    if "modify" in meaning.terms and rest > 0 and (rest != before or price not in (ABSENT, order.price)):
+        order.price, order.open = order.price if price == ABSENT else price, rest
+        return [(Action.MODIFY, rest)]
+    if rest < before:
+        order.open = rest
+        return [(Action.REDUCE, before - rest) if rest else (Action.DELETE_REST, None)]
+    return []
 
 
 def _fill(order: _Order, meaning: Meaning, row: Quantities) -> Decimal | None:

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import numpy as np
 
+from seriatim.dataset.coverage import Coverage, Extent
 from seriatim.dataset.importing.csv_columns import FILL_FIELDS, REQUIRED, check_are_orders, check_unread, open_orders
 from seriatim.dataset.importing.csv_expiry import Expiries
 from seriatim.dataset.importing.csv_lots import (
@@ -26,7 +27,7 @@ from seriatim.dataset.importing.csv_trades import as_rows, read_trades
 from seriatim.dataset.importing.csv_values import MISSING, Numbers, Times, order_id
 from seriatim.dataset.importing.csv_words import Meaning, parse_side, read_meanings
 from seriatim.dataset.importing.feed import Feed, ImportOptions
-from seriatim.dataset.importing.rows import ABSENT, ADDS, MARKET_ROW, OFFSETS_PER_TICK, SELL, Action, Crossing
+from seriatim.dataset.importing.rows import ABSENT, ADDS, MARKET_ROW, OFFSETS_PER_TICK, SELL, Action, Crossing, Finding
 from seriatim.dataset.importing.ticks import PriceGrid, in_offsets, set_prices
 from seriatim.errors import ConfigError
 from seriatim.schemas import TimeInForce
@@ -53,6 +54,7 @@ class _Extent:
     quantity_max: Decimal = Decimal(0)
     trade_max: Decimal = Decimal(0)
     """The largest quantity in `--trades`."""
+    first_action: int = 0
 
     def lot_size(self) -> Decimal:
         """The finest lot size that fits. An order far above every trade is left out, if that keeps the trades exact."""
@@ -91,7 +93,7 @@ class CsvFeed(Feed):
         self.rounded: set[int] = set()
         """The ids of the instruments whose lot size is coarser than their quantities."""
         self._order, self._market_orders, self._undated_orders = TimeOrder(), 0, 0
-        self._states, self._rounding, self._expiries = OrderStates(self.skipped), Rounding(self.skipped), Expiries()
+        self._states, self._rounding, self._expiries = OrderStates(), Rounding(), Expiries()
         self._has_states = bool(self._table.header.columns.keys() & {"status", "last_price", *FILL_FIELDS})
 
     def batches(self) -> Generator[np.ndarray]:
@@ -101,8 +103,10 @@ class CsvFeed(Feed):
             self.messages += len(block.lines)
             rows = np.concatenate((held, self._rows(block)))
             _mark_untraded(rows)
-            held = rows[-1:]  # held back, because the next block's first row may delete its order
-            yield rows[:-1]
+            is_held = np.zeros(len(rows), bool)
+            is_held[np.flatnonzero(rows["action"])[-1:]] = True  # the next block's first row may delete its order
+            held = rows[is_held]
+            yield rows[~is_held]
         yield held
         self.messages += self._table.comments
         self.skipped["comments"] = self._table.comments
@@ -123,7 +127,9 @@ class CsvFeed(Feed):
             yield np.zeros(0, MARKET_ROW)
         if has_symbols:
             self.check_symbols(set(extents))
-        trades = read_trades(self.options.trades, extents, self.times) if self.options.trades else []
+        if all(extent.first_action == Action.CLEAR for extent in extents.values()):
+            self.coverage = Coverage(Extent.WHOLE)
+        trades = read_trades(self.options.trades, extents, self.times, self.notes) if self.options.trades else []
         for trade in trades:
             extents[trade.symbol].add_price(trade.price, is_trade=True)
             extents[trade.symbol].add_quantity(trade.quantity)
@@ -149,7 +155,11 @@ class CsvFeed(Feed):
         """Widen the wanted symbols' extents to a block's numbers."""
         fields = [field for field in PRICES + QUANTITIES if field in self._table.header.columns]
         self._numbers.learn(cell for field in fields for cell in dict.fromkeys(block[field]))
-        are_trades = [meaning.action == Action.EXECUTE for meaning in read_meanings(block)]
+        actions = [meaning.action for meaning in read_meanings(block)]
+        are_trades = [action == Action.EXECUTE for action in actions]
+        for symbol, action in dict(zip(reversed(symbols), reversed(actions), strict=True)).items():
+            if (extent := extents.get(symbol)) and not extent.first_action:
+                extent.first_action = action or Action.ADD
         for field in fields:
 
             def widen(key: tuple[str, str, bool], field: str = field) -> None:
@@ -179,7 +189,7 @@ class CsvFeed(Feed):
         rows["action"] = np.array([meaning.action for meaning in meanings]) * is_wanted
         rows["time_in_force"] = [meaning.time_in_force for meaning in meanings]
         self.skipped["other_symbols"] += int(np.count_nonzero(~is_wanted))
-        self.skipped.update(meaning.skipped for meaning in compress(meanings, is_wanted & (rows["action"] == 0)))
+        rows["finding"] = np.array([meaning.skipped for meaning in meanings]) * is_wanted
         is_add = np.isin(rows["action"], ADDS)
         block.check_complete(is_add | np.isin(rows["action"], (Action.MODIFY, Action.EXECUTE)))
         check_unread(block, is_add, ~is_add & (rows["action"] != 0))
@@ -251,10 +261,17 @@ class CsvFeed(Feed):
             is_partial = (action == Action.EXECUTE) & ["partially_filled" in meaning.terms for meaning in meanings]
             block.refuse(is_partial, "quantity", UNCERTAIN_FILL)
             block.refuse((action == Action.EXECUTE) & is_missing, "quantity", "is missing")
-            return rows[action != 0], list(compress(quantity, action))
+            is_wanted = rows["instrument"] != 0
+            return rows[is_wanted], list(compress(quantity, is_wanted))
+        return self._events_of_states(block, rows, meanings, [quantity, *fills])
+
+    def _events_of_states(
+        self, block: CellBlock, rows: np.ndarray, meanings: list[Meaning], columns: list[Lots]
+    ) -> tuple[np.ndarray, Lots]:
+        """Like `_events`, for rows that state totals. `columns` are those of `Quantities`."""
         events = []
         fields = (rows[name].tolist() for name in ("action", "time_ns", "instrument", "order", "price"))
-        for index, values in enumerate(zip(*fields, quantity, *fills, strict=True)):
+        for index, values in enumerate(zip(*fields, *columns, strict=True)):
             code, time_ns, instrument, order, price, *amounts = values
             row = Quantities(*amounts)
             try:
@@ -262,7 +279,11 @@ class CsvFeed(Feed):
                     events.append((index, code, row.last_quantity or row.quantity))
                 elif code:
                     found = self._states.events(time_ns, (instrument, order), meanings[index], price, row)
+                    if isinstance(found, Finding):
+                        rows["finding"][index], found = found, [(0, row.quantity)]
                     events += ((index, *event) for event in found)
+                elif instrument:
+                    events.append((index, 0, row.quantity))
             except ValueError as error:
                 raise block.error(index, "quantity" if row.filled is None else "filled", str(error)) from None
         indices = [event[0] for event in events]
@@ -273,7 +294,7 @@ class CsvFeed(Feed):
         return result, [event[2] for event in events]
 
     def _in_whole_lots(self, rows: np.ndarray, exact: Lots) -> np.ndarray:
-        """Give rows their quantities, and drop those that round to nothing."""
+        """Give rows their quantities, and leave out those that round to nothing."""
         is_empty = np.array([not value for value in exact], bool)
         rows["action"][(rows["action"] == Action.REDUCE) & is_empty] = Action.DELETE
         if self.rounded:
@@ -352,8 +373,9 @@ def _by_instrument(block: CellBlock, rows: np.ndarray, field: str) -> list[tuple
 
 def _mark_untraded(rows: np.ndarray) -> None:
     """Mark orders that the next row fully deletes with the same timestamp, such as a crossing post-only order."""
-    first, second = rows[:-1], rows[1:]
+    indices = np.flatnonzero(rows["action"])
+    first, second = rows[indices[:-1]], rows[indices[1:]]
     is_untraded = (first["action"] == Action.ADD) & (second["action"] == Action.DELETE)
     for field in ("time_ns", "instrument", "order", "quantity"):
         is_untraded &= first[field] == second[field]
-    first["action"][is_untraded] = Action.ADD_UNTRADED
+    rows["action"][indices[:-1][is_untraded]] = Action.ADD_UNTRADED

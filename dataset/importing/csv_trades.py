@@ -34,8 +34,8 @@ class Trade(NamedTuple):
     second: int
 
 
-def read_trades(path: Path, symbols: Collection[str], times: Times) -> list[Trade]:
-    """The trades of these symbols, in time order."""
+def read_trades(path: Path, symbols: Collection[str], times: Times, notes: list[str]) -> list[Trade]:
+    """The trades of these symbols, in time order. Any other rows are counted in `notes`."""
     table, trades = CsvTable(path, COLUMN_NAMES, ("time", "price", "quantity")), list[Trade]()
     numbers, has_ids = Numbers(table.header.separator), {"first", "second"} <= set(table.header.columns)
 
@@ -49,7 +49,9 @@ def read_trades(path: Path, symbols: Collection[str], times: Times) -> list[Trad
             raise ValueError("is missing, and the orders cover several symbols")
         return cell if cell and "" not in symbols else next(iter(symbols), "")
 
+    lines = 0
     for block in table.blocks():
+        lines += len(block.lines)
         block.check_complete()
         numbers.learn(block["price"] + block["quantity"])
         columns = (
@@ -61,6 +63,9 @@ def read_trades(path: Path, symbols: Collection[str], times: Times) -> list[Trad
         )
         rows = map(Trade._make, zip(block.lines, *columns, strict=True))
         trades += (trade for trade in rows if trade.symbol in symbols)
+    notes += (f"{path.name}: {note}" for note in table.notes())
+    for count, kind in (lines - len(trades), "trades of other symbols"), (table.comments, "titles and comments"):
+        notes += [f"{path.name}: {kind} are left out: {count:,}"] * (count > 0)
     if trades and trades[0].time_ns > trades[-1].time_ns:
         trades.reverse()  # the newest comes first, also within one timestamp
     return sorted(trades, key=lambda trade: trade.time_ns)

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from seriatim.dataset.importing.csv_reader import CellBlock, Header, name_key
 from seriatim.dataset.importing.csv_values import MISSING
-from seriatim.dataset.importing.rows import BUY, SELL, Action
+from seriatim.dataset.importing.rows import BUY, SELL, Action, Finding
 from seriatim.schemas import TimeInForce
 
 
@@ -104,14 +104,14 @@ class Meaning(NamedTuple):
     """The meaning of a row's words."""
 
     action: int = 0
-    """An `Action`, or 0 if the row is left out for the cause `skipped`."""
+    """An `Action`, or 0 if the row is left out with the `Finding` in `skipped`."""
     time_in_force: int = 0
     terms: frozenset[str] = frozenset()
     is_implied: bool = False
     """True if the row is a new order only because it has no action and no status."""
     is_state: bool = False
     """True if only the order's status is given, and not the event that led to it."""
-    skipped: str = ""
+    skipped: int = 0
 
 
 def read_meanings(block: CellBlock) -> list[Meaning]:
@@ -147,7 +147,7 @@ def _term(header: Header, field: str, cell: str) -> str:
 def _meaning(action: str, status: str, *others: str, columns: Container[str]) -> Meaning:
     terms = frozenset((action, status, *others))
     if "conditional" in terms:
-        return Meaning(skipped="conditional_orders")
+        return Meaning(skipped=Finding.CONDITIONAL_ORDERS)
     if not status and (
         ("action" in columns and not action) or ("status" in columns and action in ("", *ORDER_TYPES.values()))
     ):
@@ -157,9 +157,9 @@ def _meaning(action: str, status: str, *others: str, columns: Container[str]) ->
         )
     event, state = EFFECTS.get(action), Action.DELETE if status == "cancelled" else EFFECTS.get(status)
     if action == "pending" or (status == "pending" and event not in (Action.EXECUTE, Action.ADD)):
-        return Meaning(skipped="no_change")
+        return Meaning(skipped=Finding.NO_CHANGE)
     if event and state and event != state and Action.REJECT in (event, state):
-        return Meaning(skipped="rejected_by_exchange")
+        return Meaning(skipped=Finding.REJECTED_BY_EXCHANGE)
     if event == Action.ADD and state not in (None, Action.ADD):
         raise ValueError(
             "is the outcome of a new order, without the time at which it happened: give each event a row, or add "

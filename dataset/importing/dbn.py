@@ -6,6 +6,7 @@ layout, and are viewed as arrays: the library would allocate an object per recor
 
 import io
 import math
+import re
 from collections.abc import Generator, Iterator
 from datetime import date
 from pathlib import Path
@@ -17,6 +18,7 @@ from seriatim._common.extras import optional_extra
 from seriatim._common.text_files import open_binary
 from seriatim.dataset.importing.feed import ImportOptions
 from seriatim.dataset.importing.mbo import DAY_NS, HALT, MBO_BYTES, RESUME, UNDEFINED_PRICE, MboFeed, mbo_type
+from seriatim.dataset.importing.price_levels import holds_levels
 from seriatim.errors import ConfigError
 
 PRELUDE_BYTES = 8
@@ -26,6 +28,8 @@ HEADER_BYTES = 16
 LENGTH_UNIT_BYTES = 4
 READ_BYTES = 1 << 20
 MBO, STATUS, DEFINITION, SYMBOL_MAPPING = 0xA0, 0x12, 0x13, 0x16
+LEVEL_TYPES = {0x01, 0x0A, 0xB1, *range(0xC0, 0xC6)}
+"""The record types of the schemas of price levels: MBP-1, MBP-10, CMBP-1 and the kinds of BBO."""
 STATUS_ACTIONS = {7: RESUME, 8: HALT, 9: HALT, 10: HALT}
 """Our action for each DBN status action: 7 trading, 8 halt, 9 pause, 10 suspend."""
 EPOCH = date(1970, 1, 1)
@@ -55,7 +59,7 @@ class DbnFeed(MboFeed):
         return next((symbol for days, symbol in intervals if day in days), intervals[0][1])
 
     def records(self) -> Iterator[tuple[np.ndarray, np.ndarray]]:
-        self.messages = 0
+        self.messages = self.skipped["level_records"] = 0
         with open_binary(self.path, wanted=self.member, on_open=self.on_open) as file:
             decoder, data = self._read_metadata(file), b""
             while more := file.read(READ_BYTES):
@@ -71,6 +75,8 @@ class DbnFeed(MboFeed):
             raise ConfigError(f"{self.path} does not begin with the metadata of a DBN file")
         decoder = self._library.DBNDecoder()
         metadata = self._decode(decoder, prelude + file.read(length))
+        if re.search("mbp|bbo", str(metadata.schema)):
+            raise holds_levels(self.path, f"the schema {metadata.schema}", "request the schema mbo")
         if metadata.schema is not None and str(metadata.schema) != "mbo":
             raise ConfigError(f"{self.path} has the schema {metadata.schema}, without orders: request the schema mbo")
         self._intervals = {}
@@ -121,6 +127,8 @@ class DbnFeed(MboFeed):
             elif rtype == SYMBOL_MAPPING:
                 mapping = self._decode(decoder, data[offset : offset + length])
                 self._intervals[mapping.instrument_id] = [(range(0), mapping.stype_out_symbol)]
+            elif rtype in LEVEL_TYPES:
+                self.skipped["level_records"] += 1
             elif rtype == DEFINITION:
                 self._define(self._decode(decoder, data[offset : offset + length]))
             elif rtype == STATUS:

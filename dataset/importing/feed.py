@@ -16,6 +16,7 @@ from unicodedata import normalize
 import numpy as np
 
 from seriatim._common.text_files import open_binary
+from seriatim.dataset.coverage import Coverage, Extent
 from seriatim.dataset.importing.rows import MARKET_ROW, Crossing
 from seriatim.dataset.importing.ticks import PriceGrid
 from seriatim.dataset.times import SECOND_NS
@@ -70,7 +71,9 @@ class Feed(ABC):
         """The instruments of the rows read so far. Their ids count from 1."""
         self.messages = 0
         self.skipped: Counter[str] = Counter()
-        """Counts of order book messages that produced no row, by cause."""
+        """Counts of the lines and messages that have no row, by their key in `report.SKIPPED`."""
+        self.coverage = Coverage(Extent.PARTIAL)
+        """The part of the book that the file vouches for. It is final at the first row."""
         self.notes: list[str] = []
         self.warnings: list[str] = []
         """The ways in which the journal's trades differ from the file's."""
@@ -84,7 +87,7 @@ class Feed(ABC):
 
     @abstractmethod
     def batches(self) -> Generator[np.ndarray]:
-        """Read the file as MARKET_ROW arrays."""
+        """Read the file as MARKET_ROW arrays. A message that is left out has the action 0, and a finding."""
 
     def on_open(self, file: BinaryIO) -> None:
         """Note the start of a pass over the file."""

@@ -18,7 +18,8 @@ from seriatim.dataset.importing.itch import ItchFeed, is_itch
 from seriatim.dataset.importing.lobster import LobsterFeed
 from seriatim.dataset.importing.new_journal import NewJournal, new_journal
 from seriatim.dataset.importing.numeric_text import cells_of, is_header_line, number_of, split
-from seriatim.dataset.importing.report import SKIPPED, FindingCallback, ImportReport
+from seriatim.dataset.importing.price_levels import check_not_levels, holds_levels
+from seriatim.dataset.importing.report import FindingCallback, ImportReport
 from seriatim.dataset.importing.rows import MARKET_ROW
 from seriatim.dataset.times import SECOND_NS, format_time
 from seriatim.engine.sizes import size_parts
@@ -99,6 +100,8 @@ def import_file(
     for each in filter(None, (path, options.trades)):
         if each.exists() and not each.is_file():
             raise ConfigError(f"{each} is not a regular file, but the import reads it twice: save it to a file first")
+    if options.format not in ("itch", "dbn"):
+        check_not_levels(path, options.column)
     feed = FEEDS[options.format or ("csv" if options.column else detect_format(path))](path, options)
     with new_journal(folder) as journal, closing(feed.batches()) as batches:
         run = _Import(feed, journal, ImportReport(feed, on_finding))
@@ -136,13 +139,13 @@ class _Import:
             sizes = size_parts("tick_size", terms.tick_size), size_parts("lot_size", terms.lot_size)
             self._importer.declare(terms.id, terms.symbol.encode().ljust(SYMBOL_BYTES, b"\0"), *sizes)
         self._declared = len(self._feed.instruments)
-        if len(rows):
+        self._report.add_messages(rows)
+        is_kept = rows["action"] != 0
+        if len(rows := rows if is_kept.all() else rows[is_kept]):
             if self._importer.state().seq >= self._journal.next_snapshot_seq:
                 self._journal.add_snapshot(*self._snapshot())
             _check_times(self._feed.path, rows)
             self._first_ns = self._first_ns or self._start(int(rows["time_ns"][0]))
-            self._report.add_messages(rows)
-            self._report.add_findings(rows[rows["finding"] != 0])
             if self._feed.depth is None:
                 self._importer.apply(rows)
             else:
@@ -150,7 +153,8 @@ class _Import:
             self._take_output()
 
     def _start(self, first_ns: int) -> int:
-        """Pass on the file of trades, if there is one, and return the journal's first time."""
+        """Pass on the coverage and any file of trades, and return the journal's first time."""
+        self._importer.set_book_tag(self._feed.coverage.tag)
         if self._feed.options.trades is None or not len(tape := self._feed.tape):
             return first_ns
         _check_times(self._feed.options.trades, tape)
@@ -163,17 +167,24 @@ class _Import:
         return data, read_state(self._importer.state())
 
     def _take_output(self) -> None:
-        blocks, findings, times_adjusted, adjustment_max_ns = self._importer.take_output()
+        blocks, findings, confirmations, times_adjusted, adjustment_max_ns = self._importer.take_output()
         for block in blocks:
             self._journal.append(block)
         self._report.add_findings(np.frombuffer(findings, MARKET_ROW))
+        self._report.confirmations += confirmations
         self._report.times_adjusted += times_adjusted
         self._report.adjustment_max_ns = max(self._report.adjustment_max_ns, adjustment_max_ns)
 
     def finish(self) -> dict[str, Any]:
         feed = self._feed
+        if self._report.has_only_levels:
+            raise holds_levels(
+                feed.path, "by the types or flags of its records", "request mbo of a dataset with orders"
+            )
         if self._first_ns is None:
-            causes = "".join(f"; {count:,} are {SKIPPED[name]}" for name, count in feed.skipped.items() if count)
+            causes = "".join(
+                "; {count:,} are {description}".format(**each) for each in self._report.left_out().values()
+            )
             raise ConfigError(f"{feed.path} has no orders among its {feed.messages:,} messages{causes}")
         self._importer.finish()
         (data, state), trades, volumes = self._snapshot(), self._importer.trades, self._importer.volumes()

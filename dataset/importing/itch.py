@@ -1,11 +1,13 @@
 """A Nasdaq TotalView-ITCH 5.0 file as a feed. `dataset/src/import/itch.rs` decodes the messages."""
 
+import re
 from collections.abc import Generator
 
 import numpy as np
 
 from seriatim._common.text_files import open_binary
 from seriatim._core.importing import ItchDecoder, itch_message_bytes
+from seriatim.dataset.coverage import Coverage, Extent
 from seriatim.dataset.importing.rows import MARKET_ROW, Crossing
 from seriatim.dataset.importing.stock_feed import StockFeed
 from seriatim.errors import ConfigError
@@ -14,6 +16,8 @@ READ_BYTES = 1 << 20
 STOCK_BYTES = 8
 END_OF_SESSION = b"\0\0"
 """An empty message may end a file in Nasdaq's BinaryFILE format."""
+START_OF_MESSAGES = re.compile(rb"(\0.)?S.{10}O", re.DOTALL)
+"""The system event that precedes all other messages of a day."""
 
 
 def is_itch(head: bytes) -> bool:
@@ -45,6 +49,8 @@ class ItchFeed(StockFeed):
         with open_binary(self.path, wanted=self.member, on_open=self.on_open) as file:
             data = file.read(READ_BYTES)
             decoder = ItchDecoder(self.new_york_midnight_ns(), data.startswith(b"\0"), wanted)
+            if START_OF_MESSAGES.match(data):
+                self.coverage = Coverage(Extent.WHOLE)
             while True:
                 try:
                     rows, length = decoder.decode(data)

@@ -1,10 +1,12 @@
 """A LOBSTER message file as a feed."""
 
+import re
 from collections.abc import Generator
 from contextlib import closing
 
 import numpy as np
 
+from seriatim.dataset.coverage import Coverage, Extent
 from seriatim.dataset.importing.lobster_book import BookFile, find_book_file
 from seriatim.dataset.importing.lobster_file import HALT, read_messages
 from seriatim.dataset.importing.rows import BUY, MARKET_ROW, SELL, Action, Crossing
@@ -16,6 +18,7 @@ ACTIONS = np.array(
     [0, Action.ADD, Action.REDUCE, Action.DELETE, Action.EXECUTE, Action.HIDDEN_TRADE, Action.CROSS_TRADE, Action.HALT]
 )
 """The action for each LOBSTER message type."""
+LEVELS_IN_NAME = re.compile(r"message[-_]([0-9]{1,3})(?![0-9])", re.IGNORECASE)
 RESUME_PRICE = 1
 """The price of a halt message when trading resumes. It is -1 at the halt, and 0 when only quoting resumes."""
 
@@ -32,10 +35,13 @@ class LobsterFeed(StockFeed):
         if book is not None and self.options.order_book is None:
             book = self._book_file() if (yield from self._fits(book, instrument)) else None
         if book is None:
+            levels = LEVELS_IN_NAME.search(self.file_names[0])
+            self.coverage = Coverage(Extent.CHANGES, int(levels[1]) if levels else 0)
             yield from map(self.in_ticks, self._messages(instrument))
             self.notes.append("without its order book file, the book lacks what changed beyond the file's levels")
         else:
             for rows, depth in book.pair(self._messages(instrument)):
+                self.coverage = Coverage(Extent.LEVELS, book.levels)
                 self.depth = self._depth_in_ticks(depth, rows["message"])
                 yield self.in_ticks(rows)
             self.notes += [f"the book follows {book.path.name}, to level {book.levels}", *book.notes]

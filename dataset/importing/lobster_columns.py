@@ -55,10 +55,12 @@ def _layout(path: Path, names: list[str], cells: list[str], separator: str | Non
         column_fields.insert(0, None)  # R writes no name for the index column
     if sorted(field for field in column_fields if field is not None) == list(range(len(FIELDS))):
         columns, width = tuple(map(column_fields.index, range(len(FIELDS)))), len(column_fields)
-    elif is_book(cells) and (len(cells) > len(FIELDS) + 2 or not is_message(cells[first:])):
+    elif (is_book(cells) or (cells[:1] == ["0"] and is_book(cells[1:]))) and (
+        len(cells) > len(FIELDS) + 2 or not is_message(cells[first:])
+    ):
         raise ConfigError(
-            f"{path} is a LOBSTER order book file (the book after each message): specify that day's message file, "
-            "which has `message` in its name in place of `orderbook`"
+            f"{path} holds price levels, not orders (it is a LOBSTER order book file): specify that day's message "
+            "file, which has `message` in its name in place of `orderbook`"
         )
     elif any(field not in (None, index - first) for index, field in enumerate(column_fields)):
         raise ConfigError(

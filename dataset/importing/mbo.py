@@ -7,8 +7,9 @@ from pathlib import Path
 
 import numpy as np
 
+from seriatim.dataset.coverage import Coverage, Extent
 from seriatim.dataset.importing.feed import Feed, ImportOptions
-from seriatim.dataset.importing.rows import ABSENT, BUY, MARKET_ROW, SELL, Action, Crossing
+from seriatim.dataset.importing.rows import ABSENT, BUY, MARKET_ROW, SELL, Action, Crossing, Finding
 from seriatim.dataset.importing.ticks import PriceGrid, set_prices
 from seriatim.errors import ConfigError
 
@@ -62,6 +63,8 @@ class MboFeed(Feed):
         super().__init__(path, options)
         self.defined_ticks: dict[Book, int] = {}
         """The tick of each book that the file defines."""
+        self._is_whole: dict[Book, bool] = {}
+        """True for each book that begins with a clear or a snapshot, and has no gap."""
 
     @abstractmethod
     def records(self) -> Iterator[tuple[np.ndarray, np.ndarray]]:
@@ -83,14 +86,22 @@ class MboFeed(Feed):
                 tick_size = self._tick_size(book, grid)
                 ids[book] = self.add_instrument(book[0], tick_size)
                 ticks.append(int(tick_size.scaleb(PRICE_DECIMALS)))
+        if all(self._is_whole.get(book, True) for book in ids):
+            self.coverage = Coverage(Extent.WHOLE)
         for records, numbers in self.records():
             books, indices = self._books(records)
             instruments = np.array([ids.get(book, 0) for book in books], np.uint32)[indices]
             yield self._rows(records, numbers, instruments, np.array(ticks)[instruments])
 
     def _measure(self, records: np.ndarray, grids: dict[Book, PriceGrid]) -> None:
-        """Add the records' prices to the grids of their books."""
+        """Add the records' prices to the grids of their books, and note how each book begins."""
         books, indices = self._books(records)
+        changes = np.flatnonzero(np.isin(records["action"], list(b"ACMR")))
+        for first in np.sort(changes[np.unique(indices[changes], return_index=True)[1]]).tolist():
+            is_start = records["action"][first] == ord("R") or records["flags"][first] & SNAPSHOT
+            self._is_whole.setdefault(books[indices[first]], bool(is_start))
+        for index in np.unique(indices[records["flags"] & MAYBE_BAD_BOOK != 0]).tolist():
+            self._is_whole[books[index]] = False
         found = [grids.get(book) or grids.setdefault(book, PriceGrid(PRICE_DECIMALS)) for book in books]
         has_price = records["price"] != UNDEFINED_PRICE
         # The cancel after a fill may have the fill's price.
@@ -132,8 +143,8 @@ class MboFeed(Feed):
         is_wanted = instruments != 0
         is_level = is_wanted & (flags & (TOP_OF_BOOK | PRICE_LEVEL) != 0)
         self.skipped["other_symbols"] += int(np.count_nonzero(~is_wanted))
-        self.skipped["price_levels"] += int(np.count_nonzero(is_level))
+        rows["action"][is_level], rows["finding"][is_level] = 0, Finding.PRICE_LEVELS
         gap = "Databento has flagged a gap in this data, after which the book may be wrong"
         if (flags[is_wanted] & MAYBE_BAD_BOOK).any() and gap not in self.notes:
             self.notes.append(gap)
-        return rows[is_wanted & ~is_level & (rows["action"] != 0)]
+        return rows[is_level | (is_wanted & (rows["action"] != 0))]

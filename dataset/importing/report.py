@@ -34,14 +34,10 @@ CONTENTS = {
 }
 SKIPPED = {
     "other_symbols": "messages of other symbols",
-    "price_levels": "price levels, which are not orders",
+    "level_records": "records of the schemas of price levels",
     "comments": "titles, comments and repeated headers",
-    "no_change": "pending requests and repeated states",
-    "rejected_by_exchange": "requests that the exchange rejected",
-    "after_its_end": "new orders that follow their own final status",
-    "conditional_orders": "rows of stop, pegged and auction-only orders",
-    "below_lot_size": "fills and cancels that round to no lot",
 }
+"""The lines that are only counted."""
 WARNINGS = {
     Finding.ESTIMATED_PRICE: "the file has no price for {:,} of its trades, so they got the preceding trade's",
     Finding.BROKEN_TRADE: "{:,} of the busts name no recent trade, and are left out; try --symbol",
@@ -61,11 +57,29 @@ class ImportReport:
         self._counts: Counter[Finding] = Counter()
         self._quantities: dict[Finding, Decimal] = dict.fromkeys(Finding, Decimal(0))
         self._examples: dict[Finding, list[dict[str, Any]]] = {finding: [] for finding in Finding}
-        self.times_adjusted = self.adjustment_max_ns = 0
+        self._messages = self._last_message = 0
+        self.confirmations = self.times_adjusted = self.adjustment_max_ns = 0
 
     def add_messages(self, rows: np.ndarray) -> None:
-        """Count the rows of a feed."""
+        """Count the rows of a feed, and their findings. A message may have several events, which are adjacent."""
         self._actions += np.bincount(rows["action"], minlength=len(self._actions))
+        self._messages += int(np.count_nonzero(rows["action"] == 0))
+        if len(messages := rows["message"][~np.isin(rows["action"], [0, *DERIVED])].astype(np.int64)):
+            self._messages += int(np.count_nonzero(np.diff(messages, prepend=self._last_message)))
+            self._last_message = int(messages[-1])
+        self.add_findings(rows[rows["finding"] != 0])
+
+    @property
+    def has_only_levels(self) -> bool:
+        """True if the file has price levels, and no new order."""
+        levels = self._counts[Finding.PRICE_LEVELS] + self._feed.skipped["level_records"]
+        return levels > 0 and not self._actions[list(ADDS)].any()
+
+    def left_out(self) -> dict[str, Any]:
+        """The messages that are not in the journal's book, by cause."""
+        counts = self._feed.skipped.items()
+        skipped = {name: {"count": count, "description": SKIPPED[name]} for name, count in counts if count}
+        return self._findings(LEFT_OUT) | skipped
 
     def add_findings(self, rows: np.ndarray) -> None:
         """Count rows that have a finding."""
@@ -98,21 +112,18 @@ class ImportReport:
     def as_dict(self, lots: list[tuple[int, int, int]]) -> dict[str, Any]:
         """The report as a JSON-serialisable dict. `lots` has the native importer's volumes."""
         feed, volume = self._feed, self._volume(lots)
-        skipped = {
-            name: {"count": count, "description": SKIPPED[name]} for name, count in feed.skipped.items() if count
-        }
         notes = feed.notes
         if volume["file"] is None and volume["journal"]:
             notes = [*notes, "the file states no trades, so they are the engine's; --trades FILE gives the exchange's"]
         if self.adjustment_max_ns > SECOND_NS:
             seconds = f"{self.adjustment_max_ns / SECOND_NS:,.0f}"
             notes = [f"the file is not in time order: messages were timestamped up to {seconds} s late", *notes]
-        passed = int(self._actions.sum() - self._actions[DERIVED].sum())
         return {
             "format": feed.name,
             "messages": feed.messages,
-            "applied": passed - sum(self._counts[finding] for finding in LEFT_OUT),
-            "other_messages": feed.messages - passed - feed.skipped.total(),
+            "applied": self._messages - sum(self._counts[finding] for finding in LEFT_OUT),
+            "confirmations": self.confirmations,
+            "other_messages": feed.messages - self._messages - feed.skipped.total(),
             **{name: int(self._actions[list(actions)].sum()) for name, actions in CONTENTS.items()},
             "auction_executions": int(self._actions[Action.CROSS_EXECUTION]) + self._counts[Finding.AUCTION_EXECUTION],
             "executions": sum(self._counts[finding] for finding in EXECUTIONS),
@@ -121,7 +132,7 @@ class ImportReport:
             "hidden_trades": self._counts[Finding.HIDDEN_TRADE],
             "times_adjusted": self.times_adjusted,
             "differences": self._findings(DIFFERENCES),
-            "left_out": self._findings(LEFT_OUT) | skipped,
+            "left_out": self.left_out(),
             "busts": self._counts[Finding.BUSTED],
             "exchange_trades": feed.options.trades and self._exchange_trades(),
             "volume": {name: None if value is None else _number(value) for name, value in volume.items()},

@@ -96,6 +96,14 @@ class Finding(IntEnum):
     ESTIMATED_PRICE = auto()
     UNSEEN_ORDER = auto()
     BUSTED = auto()
+    NO_CHANGE = auto()
+    OTHER_FILL = auto()
+    # Only the readers have the following.
+    PRICE_LEVELS = 128
+    REJECTED_BY_EXCHANGE = auto()
+    AFTER_ITS_END = auto()
+    CONDITIONAL_ORDERS = auto()
+    BELOW_LOT_SIZE = auto()
 
 
 DIFFERENCES = {
@@ -114,6 +122,7 @@ DIFFERENCES = {
     Finding.TRADE_NOT_IN_FILE: "matches prevented, because the file of trades lacks them",
     Finding.ESTIMATED_PRICE: "trades without a price, which got the last one",
     Finding.UNSEEN_ORDER: "orders entered from the order book file",
+    Finding.OTHER_FILL: "changes read as reports of fills, with another price or quantity than the order has",
 }
 REPORTED = {
     Finding.EXECUTION_OF_UNKNOWN_ORDER: "executions of orders that are not in the book",
@@ -128,4 +137,10 @@ LEFT_OUT = {
     Finding.OUT_OF_RANGE: "prices or quantities outside 1 to 10^12 ticks or lots",
     Finding.CANCELLED_ON_ENTRY: "crossing orders that were removed at once, untraded",
     Finding.REJECTED: "orders that the engine rejected",
+    Finding.NO_CHANGE: "pending requests, and messages that change nothing",
+    Finding.PRICE_LEVELS: "price levels, which are not orders",
+    Finding.REJECTED_BY_EXCHANGE: "requests that the exchange rejected",
+    Finding.AFTER_ITS_END: "new orders that follow their own final status",
+    Finding.CONDITIONAL_ORDERS: "rows of stop, pegged and auction-only orders",
+    Finding.BELOW_LOT_SIZE: "fills and cancels that round to no lot",
 }

@@ -1,8 +1,10 @@
 //! Turns an exchange's market data into the blocks of a journal. Readers of each format produce [`row::MarketRow`]s,
 //! and [`importer::Importer`] turns these into the commands that keep the engine's book equal to the exchange's.
 
+mod accounting;
 mod depth;
 mod executions;
+mod fill_reports;
 pub mod importer;
 pub mod itch;
 pub mod log_builder;

@@ -23,6 +23,7 @@ mod names;
 pub mod omission;
 mod orders;
 pub mod play;
+mod proven_depth;
 pub mod queue_watch;
 mod requests;
 mod scale;

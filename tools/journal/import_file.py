@@ -22,6 +22,7 @@ INSTRUMENTS_SHOWN = 3
 CONTENTS = {
     "messages": "messages",
     "applied": "messages applied",
+    "confirmations": "of those, confirmations without a command",
     "other_messages": "messages that are not about orders",
     "adds": "new orders",
     "cancels": "cancels",

@@ -38,7 +38,8 @@ def plot_command(
     """Draw an instrument of JOURNAL: its prices, a heat map of its depth, its spread and its volume.
 
     FILE ends in .png or .html, and is replaced if it exists. By default it is a PNG in the current directory, named
-    after the journal. The book is sampled at the end of each of up to 750 intervals.
+    after the journal. The book is sampled at the end of each of up to 750 intervals. Of an imported file, only
+    the depth that it vouches for is drawn, and a caption says what is missing.
 
     \b
     Examples:

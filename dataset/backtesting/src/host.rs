@@ -34,6 +34,8 @@ pub struct Settings {
     pub market_data_latency_ns: i64,
     /// The number of the recording's sessions.
     pub sessions: u32,
+    /// The tag with which an import states the part of the book that it covers. The result repeats it.
+    pub book_tag: [u8; 16],
 }
 
 /// The venue of a backtest. Its alarm asks the caller for more of the recording, or to store the result's blocks.
@@ -59,7 +61,7 @@ impl BacktestHost {
     /// Creates a venue without instruments. `result` must be empty.
     pub fn new(settings: Settings, result: LogBuilder, spool: Box<dyn Spool>) -> Self {
         let mut node = InstantNode::new(Log::new(result, spool), settings.start_ns);
-        let traders = RecordedTraders::new(&mut node, settings.sessions);
+        let traders = RecordedTraders::new(&mut node, settings.sessions, settings.book_tag);
         let (clients, (recorder, steps)) = (Clients::new(settings.order_latency_ns), Default::default());
         Self {
             settings,

@@ -84,10 +84,10 @@ impl InstantNode {
         self.advance(self.now_ns);
     }
 
-    /// Opens a session of the recording. Returns its id, unless the node refuses.
-    pub fn log_on(&mut self) -> Option<u32> {
+    /// Opens a session of the recording with a client tag. Returns its id, unless the node refuses.
+    pub fn log_on(&mut self, tag: [u8; 16]) -> Option<u32> {
         let user = User { name: RECORDING_USER, roles: ALL_ROLES };
-        let claim = Claim { user, authenticated: user.name, ..Claim::default() };
+        let claim = Claim { user, authenticated: user.name, tag, ..Claim::default() };
         let attached = self.core.sequencer.open_session(claim, RECORDING_CONNECTION).ok()?;
         self.commit();
         Some(attached.session)

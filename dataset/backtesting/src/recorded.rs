@@ -40,10 +40,10 @@ pub struct RecordedTraders {
 }
 
 impl RecordedTraders {
-    /// Opens the first of the recording's `sessions`.
-    pub fn new(node: &mut InstantNode, sessions: u32) -> Self {
+    /// Opens the first of the recording's `sessions`, with this client tag.
+    pub fn new(node: &mut InstantNode, sessions: u32, tag: [u8; 16]) -> Self {
         let ids = 1..=sessions.clamp(ADMINISTRATOR, KEPT_SESSION_IDS);
-        Self { sessions: ids.filter_map(|id| Some((id, node.log_on()?))).collect(), ..Self::default() }
+        Self { sessions: ids.filter_map(|id| Some((id, node.log_on(tag)?))).collect(), ..Self::default() }
     }
 
     /// Returns the venue in which they play their steps.
@@ -185,7 +185,7 @@ impl Replay<'_> {
     }
 
     fn session(&mut self, recorded: u32) -> u32 {
-        *self.traders.sessions.entry(recorded).or_insert_with(|| self.node.log_on().unwrap_or(ADMINISTRATOR))
+        *self.traders.sessions.entry(recorded).or_insert_with(|| self.node.log_on([0; 16]).unwrap_or(ADMINISTRATOR))
     }
 
     fn enter(&mut self, mut new: ExtendedOrder, (session, cl_ord_id): Owner) {

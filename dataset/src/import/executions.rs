@@ -97,7 +97,7 @@ impl Importer {
         let matched = self.match_fill(row);
         let lots = matched + self.report_execution(row, row.quantity - matched);
         if lots > 0 {
-            self.unreported.add(self.key(row), lots, row.price);
+            self.unreported.add(self.key(row), lots, row.price, row.time_ns);
         }
     }
 

@@ -4,7 +4,7 @@ use super::depth::Depth;
 use super::executions::OpenTrade;
 use super::log_builder::{BOOK_SESSION, LogBuilder};
 use super::lookahead::Lookahead;
-use super::order_ids::{Aliases, End, OrderKey, RecentOrders, Unreported, UnreportedFills};
+use super::order_ids::{Aliases, End, OrderKey, RecentOrders, UnreportedFills};
 use super::reported_trades::Volume;
 use super::row::{ABSENT, Action, Finding, MarketRow};
 use super::tape::Tape;
@@ -44,6 +44,8 @@ pub struct Output {
     pub blocks: Vec<Vec<u8>>,
     /// The messages with a [`Finding`].
     pub findings: Vec<MarketRow>,
+    /// Number of messages that needed no command, because they state what the journal has.
+    pub confirmations: u64,
     /// Number of out-of-order messages whose time was raised to that of the preceding one.
     pub times_adjusted: u64,
     /// The largest of those adjustments.
@@ -86,7 +88,7 @@ pub struct Importer {
     has_rejects: bool,
     pub(super) has_rounding: bool,
     pub(super) last_taker: u64,
-    output: Output,
+    pub(super) output: Output,
 }
 
 impl Importer {
@@ -123,6 +125,11 @@ impl Importer {
     /// Declares an instrument, which is defined at the time of its first message.
     pub fn declare(&mut self, terms: Instrument) {
         self.declared.insert(terms.id, terms);
+    }
+
+    /// Sets the client tag of the session of the file's orders, before the first message.
+    pub fn set_book_tag(&mut self, tag: [u8; 16]) {
+        self.log.book_tag = tag;
     }
 
     /// Imports the next message, possibly together with later ones.
@@ -201,15 +208,17 @@ impl Importer {
     }
 
     pub(super) fn import(&mut self, row: &MarketRow) {
-        let Some(action) = Action::of(row.action) else { return };
+        // A message loses its action when an earlier one is imported in its place.
+        let Some(action) = Action::of(row.action) else { return self.output.confirmations += 1 };
         if self.tape.is_given() {
             self.follow_tape(row, action);
         }
         let adjustment_ns = self.advance(row);
         self.output.times_adjusted += u64::from(adjustment_ns > 0);
         self.output.adjustment_max_ns = self.output.adjustment_max_ns.max(adjustment_ns);
+        let before = self.before(row);
         if self.skip_repetition(row) || self.restore(row, action) {
-            return;
+            return self.account(row, action, before);
         }
         match action {
             Action::Add | Action::AddUntraded => self.add(row, side_of(row)),
@@ -237,6 +246,7 @@ impl Importer {
             Action::Resume => _ = self.halted.remove(&row.instrument),
             Action::Halt | Action::List => {}
         }
+        self.account(row, action, before);
         if matches!(action, Action::Trade | Action::Fill) {
             self.close_trade(row);
         }
@@ -357,6 +367,10 @@ impl Importer {
         }
     }
 
+    pub(super) fn has_ended(&self, row: &MarketRow) -> bool {
+        self.ended.get((row.instrument, row.order)).is_some()
+    }
+
     /// Prepares the book for an order at the message's price.
     fn prepare_book(&mut self, row: &MarketRow, side: Side) {
         match self.log.engine().phase(row.instrument) {
@@ -384,9 +398,9 @@ impl Importer {
             let Event::Filled(fill) = event else { continue };
             let ids = [fill.taker.cl_ord_id, fill.maker.cl_ord_id];
             for id in ids {
-                self.unreported.add((fill.instrument, id), fill.quantity, fill.price);
+                self.unreported.add((fill.instrument, id), fill.quantity, fill.price, row.time_ns);
             }
-            self.unreported_as_taker.add((fill.instrument, ids[0]), fill.quantity, fill.price);
+            self.unreported_as_taker.add((fill.instrument, ids[0]), fill.quantity, fill.price, row.time_ns);
             self.sides.at(&MarketRow { price: fill.price, ..*row }).journaled += fill.quantity;
         }
     }
@@ -432,19 +446,18 @@ impl Importer {
         let key = self.key(row);
         let (order, fills) = (self.live(key), self.unreported.remove(key));
         let open = order.as_ref().map_or(0, leaves);
-        if let Some(mut fills) =
-            fills.filter(|fills| self.crossing == Crossing::Match && reports_fill(row, order.as_ref(), fills))
+        let had_fills = fills.is_some();
+        if self.crossing == Crossing::Match
+            && fills.is_some_and(|fills| self.import_fill_report(row, order.as_ref(), fills))
         {
-            fills.lots = (row.quantity - open).max(0);
-            self.unreported.set(key, fills);
-            return order.iter().for_each(|order| self.reduce_or_cancel(order, open - row.quantity));
+            return;
         }
         let Some(order) = order else {
             let is_complete = row.price != ABSENT && row.quantity > 0 && side_of(row) != Side::NullVal;
-            if !is_complete || self.ended.get((row.instrument, row.order)).is_some() {
+            if !is_complete || self.has_ended(row) {
                 return self.report(row, Finding::UnknownOrder);
             }
-            let is_refilled_iceberg = fills.is_some() && self.crossing == Crossing::Suspend;
+            let is_refilled_iceberg = had_fills && self.crossing == Crossing::Suspend;
             if !is_refilled_iceberg {
                 self.report(row, Finding::RestoredOrder);
             }
@@ -531,13 +544,6 @@ pub(super) fn leaves(order: &LiveOrder) -> i64 {
 
 pub(super) fn price_of(order: &LiveOrder) -> i64 {
     order.price.expect("only limit orders rest")
-}
-
-/// Returns true if a change only reports fills that the engine has made already. Such a message may carry the trade
-/// price instead of the order's.
-fn reports_fill(row: &MarketRow, order: Option<&LiveOrder>, fills: &Unreported) -> bool {
-    let moves = order.is_some_and(|order| ![ABSENT, price_of(order)].contains(&row.price));
-    (0..order.map_or(0, leaves) + fills.lots).contains(&row.quantity) && (!moves || fills.prices().contains(&row.price))
 }
 
 fn keeps_priority(order: &LiveOrder, row: &MarketRow) -> bool {

@@ -30,6 +30,11 @@ const FIRST: u32 = 1;
 /// Upper bound on a frame's size. The longest frame is `OpenSession`.
 const FRAME_BYTES_MAX: usize = 512;
 
+/// Returns the client tag of [`BOOK_SESSION`], or zeros.
+pub fn book_tag(replica: &Replica) -> [u8; 16] {
+    replica.sessions().get(BOOK_SESSION).map_or([0; 16], |session| session.tag)
+}
+
 /// A log under construction, and the state after its last frame.
 pub struct LogBuilder {
     replica: Replica,
@@ -45,6 +50,8 @@ pub struct LogBuilder {
     pub blocks: Vec<Vec<u8>>,
     /// By instrument id.
     pub(super) volumes: Vec<Volume>,
+    /// The client tag of [`BOOK_SESSION`], which states the part of the book that the file covers.
+    pub(super) book_tag: [u8; 16],
 }
 
 impl LogBuilder {
@@ -52,8 +59,8 @@ impl LogBuilder {
     pub fn new(replica: Replica, secret: Secret) -> Self {
         let mut block = Block::default();
         block.clear();
-        let (rows, eventless, blocks) = Default::default();
-        Self { replica, ledger: Ledger::new(secret), rows, eventless, block, time_ns: 0, blocks, volumes: Vec::new() }
+        let (rows, eventless, blocks, volumes, book_tag) = Default::default();
+        Self { replica, ledger: Ledger::new(secret), rows, eventless, block, time_ns: 0, blocks, volumes, book_tag }
     }
 
     /// Returns the state after the last frame.
@@ -96,10 +103,11 @@ impl LogBuilder {
             })
         });
         for (session, name) in SESSIONS {
+            let tag = if session == BOOK_SESSION { self.book_tag } else { [0; 16] };
             self.node_command(|body| {
                 message!(open_session_codec::OpenSessionEncoder, body, |open| {
                     open.session(session).session_epoch(FIRST).instance(0).user(&OPERATOR).roles(ALL_ROLES);
-                    open.name_zero_padded(name).tenant_zero_padded(b"").client_tag(&[0; 16])
+                    open.name_zero_padded(name).tenant_zero_padded(b"").client_tag(&tag)
                 })
             });
         }

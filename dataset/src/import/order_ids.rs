@@ -1,6 +1,6 @@
 //! The importer's order state outside the engine's book: id aliases and unreported fills.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::ops::RangeInclusive;
 
 /// An instrument id and an order id.
@@ -9,6 +9,8 @@ pub type OrderKey = (u32, u64);
 /// Capacity of each generation of [`RecentOrders`]. A feed reports a fill within this many fills of other orders;
 /// a file of plain orders never reports fills.
 const UNREPORTED_ORDERS_MAX: usize = 1 << 16;
+/// An order's fills whose quantities are kept. The report of an earlier one counts as that of another fill.
+const SIZES_MAX: usize = 1 << 10;
 
 /// Substitute client order ids for orders whose id in the file is 0, or is in use in another instrument.
 #[derive(Default)]
@@ -59,10 +61,14 @@ impl Aliases {
 }
 
 /// An order's fills that the engine has executed but the file has not yet reported.
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 pub struct Unreported {
     /// The total quantity of the fills.
     pub lots: i64,
+    /// The time of the last one.
+    pub time_ns: i64,
+    /// The quantities of the last [`SIZES_MAX`] fills, oldest first.
+    sizes: VecDeque<i64>,
     lowest_price: i64,
     highest_price: i64,
 }
@@ -71,6 +77,19 @@ impl Unreported {
     /// Returns the range of the fill prices.
     pub fn prices(&self) -> RangeInclusive<i64> {
         self.lowest_price..=self.highest_price
+    }
+
+    /// Returns the quantity of the last fill, of the last two, and so on.
+    pub fn totals_from_last(&self) -> impl Iterator<Item = i64> + '_ {
+        self.sizes.iter().rev().scan(0, |total: &mut i64, lots| {
+            *total = total.saturating_add(*lots);
+            Some(*total)
+        })
+    }
+
+    /// Returns these fills with only `lots` of them unreported.
+    pub fn with_lots(self, lots: i64) -> Self {
+        Self { lots, ..self }
     }
 }
 
@@ -86,9 +105,13 @@ impl<V> Default for RecentOrders<V> {
     }
 }
 
-impl<V: Copy> RecentOrders<V> {
+impl<V: Clone> RecentOrders<V> {
     pub fn get(&self, key: OrderKey) -> Option<V> {
-        self.newer.get(&key).or_else(|| self.older.get(&key)).copied()
+        self.find(key).cloned()
+    }
+
+    fn find(&self, key: OrderKey) -> Option<&V> {
+        self.newer.get(&key).or_else(|| self.older.get(&key))
     }
 
     pub fn remove(&mut self, key: OrderKey) -> Option<V> {
@@ -116,10 +139,22 @@ pub type UnreportedFills = RecentOrders<Unreported>;
 
 impl UnreportedFills {
     /// Adds a fill.
-    pub fn add(&mut self, key: OrderKey, lots: i64, price: i64) {
-        let before = self.remove(key).unwrap_or(Unreported { lots: 0, lowest_price: price, highest_price: price });
-        let (lowest_price, highest_price) = (before.lowest_price.min(price), before.highest_price.max(price));
-        self.set(key, Unreported { lots: before.lots.saturating_add(lots), lowest_price, highest_price });
+    pub fn add(&mut self, key: OrderKey, lots: i64, price: i64, time_ns: i64) {
+        let none =
+            || Unreported { lots: 0, time_ns, sizes: VecDeque::new(), lowest_price: price, highest_price: price };
+        let Unreported { lots: before, mut sizes, lowest_price, highest_price, .. } =
+            self.remove(key).unwrap_or_else(none);
+        if sizes.len() == SIZES_MAX {
+            sizes.pop_front();
+        }
+        sizes.push_back(lots);
+        let (lowest_price, highest_price) = (lowest_price.min(price), highest_price.max(price));
+        self.set(key, Unreported { lots: before.saturating_add(lots), time_ns, sizes, lowest_price, highest_price });
+    }
+
+    /// Returns the unreported lots of an order.
+    pub fn lots(&self, key: OrderKey) -> i64 {
+        self.find(key).map_or(0, |fills| fills.lots)
     }
 
     /// Marks up to `quantity` filled lots of an order as reported by the file, and returns how many.
@@ -152,7 +187,7 @@ mod tests {
         let (mut fills, mut aliases) = (UnreportedFills::default(), Aliases::default());
         let first = aliases.issue((1, 0));
         for order in 1..=3 * UNREPORTED_ORDERS_MAX as u64 {
-            fills.add((1, order), 5, 100);
+            fills.add((1, order), 5, 100, 0);
             assert!(fills.get((1, order.saturating_sub(UNREPORTED_ORDERS_MAX as u64).max(1))).is_some());
             aliases.prune(|(_, alias)| alias == first);
             aliases.issue((1, order));

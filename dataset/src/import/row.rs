@@ -160,4 +160,6 @@ pub enum Finding {
     EstimatedPrice,
     UnseenOrder,
     Busted,
+    NoChange,
+    OtherFill,
 }

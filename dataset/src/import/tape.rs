@@ -63,7 +63,7 @@ impl Importer {
         let Some(order) = self.live(self.key(row)).filter(|_| action.changes_order()) else { return };
         // A change that crosses the book is an incoming order, and one after a fill only reports that fill.
         if (action == Action::Modify && row.price > 0 && self.crosses(row.instrument, order.side, row.price))
-            || (action != Action::Delete && self.unreported.get(self.key(row)).is_some_and(|fills| fills.lots > 0))
+            || (action != Action::Delete && self.unreported.lots(self.key(row)) > 0)
         {
             return;
         }
@@ -216,7 +216,7 @@ impl Importer {
                 (matched, kind) = (own, if own > 0 { TradeKind::Iceberg } else { TradeKind::Other });
             }
             self.report_execution(&row, trade.quantity - own);
-            self.unreported.add(self.key(&row), trade.quantity, trade.price);
+            self.unreported.add(self.key(&row), trade.quantity, trade.price, trade.time_ns);
         }
         self.report_trade(&trade, trade.quantity - matched, kind, Side::NullVal);
     }

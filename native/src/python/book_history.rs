@@ -47,40 +47,44 @@ pub struct DepthSamplerHandle(Mutex<DepthSampler>);
 #[pymethods]
 impl DepthSamplerHandle {
     #[new]
-    fn new(instrument: u32, depth: usize, times_ns: Vec<i64>) -> Self {
-        Self(Mutex::new(DepthSampler::new(instrument, depth, times_ns)))
+    fn new(instrument: u32, depth: usize, times_ns: Vec<i64>, last_seq: u64, needs_proof: bool) -> Self {
+        Self(Mutex::new(DepthSampler::new(instrument, depth, times_ns, last_seq, needs_proof)))
     }
 
-    fn apply(&self, py: Python<'_>, replica: &ReplicaHandle, blocks: Buffer<'_, u8>) -> PyResult<()> {
+    fn apply(&self, py: Python<'_>, replica: &ReplicaHandle, blocks: Buffer<'_, u8>) -> PyResult<bool> {
         let blocks = &*blocks;
         replica.call(py, |replica| {
             let mut sampler = lock(&self.0);
             for block in split(blocks) {
                 // `apply_block` reports an invalid block or frame.
-                let frames =
+                let mut frames =
                     SealedBlock::read(block).into_iter().flat_map(|block| block.frames().map_while(Result::ok));
-                let mut times_ns = frames.map(|frame| frame.time_ns);
-                let mut before_next =
-                    |engine: &_| times_ns.next().map(|time_ns| sampler.before_command(time_ns, engine));
-                before_next(replica.engine());
-                apply_block(replica, block, |_, replica| _ = before_next(replica.engine()))?;
+                let mut before_next = |sampler: &mut DepthSampler, engine: &_| {
+                    frames.next().into_iter().for_each(|next| sampler.before_command(next.seq, next.time_ns, engine));
+                };
+                before_next(&mut sampler, replica.engine());
+                apply_block(replica, block, |frame, replica| {
+                    sampler.after_command(frame.time_ns, replica.events());
+                    before_next(&mut sampler, replica.engine());
+                })?;
             }
-            Ok(())
+            Ok(sampler.is_done())
         })
     }
 
     fn finish<'py>(&self, py: Python<'py>, replica: &ReplicaHandle) -> Rows<'py> {
-        let rows = replica.call(py, |replica| {
-            let mut sampler = lock(&self.0);
-            sampler.before_command(i64::MAX, replica.engine());
-            Ok(std::mem::take(&mut sampler.rows))
-        })?;
+        let rows = replica.call(py, |replica| Ok(lock(&self.0).finish(replica.engine())))?;
         Ok(row_bytes(py, &rows))
     }
+}
+
+#[pyfunction]
+fn book_tag(py: Python<'_>, replica: &ReplicaHandle) -> PyResult<[u8; 16]> {
+    replica.call(py, |replica| Ok(dataset::import::log_builder::book_tag(replica)))
 }
 
 #[pymodule(submodule)]
 pub mod book_history {
     #[pymodule_export]
-    use super::{DepthSamplerHandle, QueueWatchHandle};
+    use super::{DepthSamplerHandle, QueueWatchHandle, book_tag};
 }

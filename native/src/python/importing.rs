@@ -67,6 +67,10 @@ impl ImporterHandle {
         })
     }
 
+    fn set_book_tag(&mut self, tag: [u8; 16]) {
+        self.0.set_book_tag(tag);
+    }
+
     fn set_tape(&mut self, trades: Buffer<'_, MarketRow>) {
         self.0.set_tape(&trades);
     }
@@ -92,9 +96,10 @@ impl ImporterHandle {
         self.0.finish();
     }
 
-    fn take_output<'py>(&mut self, py: Python<'py>) -> (Vec<Vec<u8>>, Rows<'py>, u64, i64) {
+    fn take_output<'py>(&mut self, py: Python<'py>) -> (Vec<Vec<u8>>, Rows<'py>, u64, u64, i64) {
         let output = self.0.take_output();
-        (output.blocks, row_bytes(py, &output.findings), output.times_adjusted, output.adjustment_max_ns)
+        let findings = row_bytes(py, &output.findings);
+        (output.blocks, findings, output.confirmations, output.times_adjusted, output.adjustment_max_ns)
     }
 }
 

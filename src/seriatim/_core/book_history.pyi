@@ -5,7 +5,7 @@ from typing_extensions import Buffer
 
 from seriatim._core.replica import Replica
 
-__all__ = ["DepthSampler", "QueueWatch"]
+__all__ = ["DepthSampler", "QueueWatch", "book_tag"]
 
 @final
 class QueueWatch:
@@ -17,11 +17,18 @@ class QueueWatch:
 
 @final
 class DepthSampler:
-    """Samples the best `depth` levels of each side of a book, at times in ascending order. It follows amendments."""
+    """Samples the best `depth` levels of each side of a book, at times in ascending order, but not after the command
+    `last_seq`. It follows amendments. For `needs_proof`, see `dataset/src/proven_depth.rs`.
+    """
 
-    def __new__(cls, instrument: int, depth: int, times_ns: Sequence[int]) -> Self: ...
-    def apply(self, replica: Replica, blocks: Buffer) -> None:
-        """Execute blocks, and take the samples that are due before each command."""
+    def __new__(
+        cls, instrument: int, depth: int, times_ns: Sequence[int], last_seq: int, needs_proof: bool
+    ) -> Self: ...
+    def apply(self, replica: Replica, blocks: Buffer) -> bool:
+        """Execute blocks, and take the samples that are due before each command. True once no more are needed."""
 
     def finish(self, replica: Replica) -> bytearray:
         """Take the remaining samples. Return all, as `DepthRow`s of `dataset/src/depth_samples.rs`."""
+
+def book_tag(replica: Replica) -> bytes:
+    """The client tag of the session that holds an import's orders; zeros without one."""

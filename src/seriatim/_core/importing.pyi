@@ -19,6 +19,9 @@ class Importer:
     def apply_with_depth(self, rows: NDArray[Any], depth: NDArray[Any]) -> None:
         """Like `apply`. `depth` has the row of LOBSTER's order book file after each message, as flat int64."""
 
+    def set_book_tag(self, tag: bytes) -> None:
+        """Set the 16-byte client tag of the session `book`, before the first message."""
+
     def set_tape(self, trades: NDArray[Any]) -> None:
         """Set the exchange's trades, in time order, before the first message."""
 
@@ -32,7 +35,7 @@ class Importer:
         """End the current block, and serialise the state after it, with a ledger."""
 
     def finish(self) -> None: ...
-    def take_output(self) -> tuple[list[bytes], bytearray, int, int]:
+    def take_output(self) -> tuple[list[bytes], bytearray, int, int, int]:
         """The fields of the `Output` of `dataset/src/import/importer.rs` since the last call."""
 
 @final

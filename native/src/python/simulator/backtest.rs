@@ -6,7 +6,7 @@ use crate::python::importing::PlayerHandle;
 use crate::python::replica::ReplicaHandle;
 use crate::sequencer::replica::{State, new_replica};
 use backtest::{BacktestHost, Settings};
-use dataset::import::log_builder::LogBuilder;
+use dataset::import::log_builder::{LogBuilder, book_tag};
 use dataset::play::Step;
 use engine::command::Command;
 use pyo3::prelude::*;
@@ -43,12 +43,12 @@ impl BacktestVenue {
         latencies_ns: (i64, i64),
         spool: PathBuf,
     ) -> PyResult<PyClassInitializer<Self>> {
-        let (sessions, terms) = last_state.call(py, |replica| {
+        let (sessions, book_tag, terms) = last_state.call(py, |replica| {
             let terms = instruments.iter().filter_map(|id| replica.engine().instrument(*id).copied());
-            Ok((replica.sessions().total_count(), Vec::from_iter(terms)))
+            Ok((replica.sessions().total_count(), book_tag(replica), Vec::from_iter(terms)))
         })?;
         let (order_latency_ns, market_data_latency_ns) = latencies_ns;
-        let settings = Settings { start_ns, order_latency_ns, market_data_latency_ns, sessions };
+        let settings = Settings { start_ns, order_latency_ns, market_data_latency_ns, sessions, book_tag };
         let spool = Box::new(File::options().read(true).write(true).open(spool)?);
         let mut host = BacktestHost::new(settings, LogBuilder::new(new_replica(), secret()), spool);
         host.steps.extend(terms.into_iter().map(|terms| (0, Step::Listing(Command::DefineInstrument(terms)))));
