@@ -9,6 +9,8 @@ ABSENT = -(2**63)
 OFFSETS_PER_TICK = 100
 """A reported trade's price is exact to this fraction of a tick."""
 BUY, SELL = 1, 2
+MESSAGES_PER_FILE = 1 << 44
+"""A row's `message` is its number in its file, plus this for each earlier file of the import."""
 OrderKey = tuple[int, int]
 """An instrument id and an order id."""
 
@@ -62,6 +64,10 @@ class Action(IntEnum):
     REJECT = auto()
     DELETE_REST = auto()
     EXPIRE = auto()
+    PRE_OPEN = auto()
+    OPEN = auto()
+    CLOSE = auto()
+    NIGHT = auto()
 
 
 ADDS = Action.ADD, Action.ADD_UNTRADED
@@ -111,7 +117,7 @@ DIFFERENCES = {
     Finding.OTHER_PRICE: "executions at a price other than the order's",
     Finding.ABOVE_OPEN_QUANTITY: "executions of more than the order shows",
     Finding.BETTER_PRICE_OPEN: "executions while our book has a better price",
-    Finding.WHILE_NOT_MATCHING: "executions in a crossed or halted book",
+    Finding.WHILE_NOT_MATCHING: "executions in a crossed, halted or closed book",
     Finding.CROSSED_BOOK: "orders that crossed the book without a trade",
     Finding.STALE_ORDER: "orders that left the book without a message",
     Finding.RESTORED_ORDER: "orders that were entered because a change names them",

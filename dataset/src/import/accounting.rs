@@ -23,8 +23,8 @@ impl Importer {
 
     /// Counts or reports a message that has neither a finding nor an accepted command.
     pub(super) fn account(&mut self, row: &MarketRow, action: Action, before: Before) {
-        // A trade stays open for its fills, and the other two have no message of their own.
-        let is_exempt = matches!(action, Action::Trade | Action::DeleteRest | Action::Expire);
+        // A trade stays open for its fills, and the others have no message of their own.
+        let is_exempt = matches!(action, Action::Trade | Action::DeleteRest | Action::Expire | Action::Night);
         if is_exempt || self.output.findings.len() > before.findings {
             return;
         }

@@ -41,7 +41,7 @@ pub struct Depth {
     pending: VecDeque<View>,
     previous: Option<View>,
     last_placeholder: u64,
-    /// True if there is such a file.
+    /// True if the pending messages have such a file.
     pub is_given: bool,
 }
 
@@ -58,9 +58,12 @@ struct Evidence {
 impl Importer {
     /// Like [`Importer::apply`], with the row of the order book file that follows the message.
     pub fn apply_with_depth(&mut self, row: &MarketRow, levels: &[i64]) {
+        if !self.depth.is_given {
+            self.flush();
+        }
         self.depth.is_given = true;
         self.depth.pending.push_back(View(levels.into()));
-        self.apply(row);
+        self.read_ahead(row);
     }
 
     /// Imports a message. The levels that it brings into view are corrected first, so that no stale one is ever best.
@@ -123,7 +126,7 @@ impl Importer {
             let level = MarketRow { side: side.into(), price, price_offset: 0, quantity, ..*row };
             self.correct_level(&level, self.evidence(row, &level));
         }
-        self.resume_if_possible(row);
+        self.update_phase(row);
     }
 
     /// Returns the orders of a level that messages name from `row` on, while the level stays in view.

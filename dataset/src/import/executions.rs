@@ -87,7 +87,8 @@ impl Importer {
     pub(super) fn open_trade(&mut self, row: &MarketRow) {
         self.count_volume(row, row.quantity);
         // An auction's fills may precede its total, and it has none if none of its orders was visible.
-        let is_reopening = self.is_suspended(row.instrument) && !self.is_crossed(row.instrument);
+        let is_waiting = self.is_suspended(row.instrument) && !self.statuses.is_closed(row.instrument);
+        let is_reopening = is_waiting && !self.is_crossed(row.instrument);
         let is_auction = row.side == 0 && (is_reopening || self.sides.is_auction(row));
         let kind = if is_auction { TradeKind::Auction } else { TradeKind::Hidden };
         self.open_trades.insert(row.instrument, OpenTrade { row: *row, rest: row.quantity, kind });
@@ -150,7 +151,7 @@ impl Importer {
     pub(super) fn trade(&mut self, row: &MarketRow, order: &LiveOrder) -> (i64, Finding) {
         let (instrument, side, price) = (row.instrument, order.side, price_of(order));
         let is_at_order_price = row.price == ABSENT || row.is_at(price);
-        if is_at_order_price && row.quantity > 0 && !self.halted.contains(&instrument) && !self.depth.is_given {
+        if is_at_order_price && row.quantity > 0 && self.statuses.is_trading(instrument) && !self.depth.is_given {
             self.make_way(row, order);
         }
         if self.log.engine().phase(instrument) != Some(TradingPhase::Continuous) {

@@ -5,6 +5,7 @@ use super::executions::OpenTrade;
 use super::log_builder::{BOOK_SESSION, LogBuilder};
 use super::lookahead::Lookahead;
 use super::order_ids::{Aliases, End, OrderKey, RecentOrders, UnreportedFills};
+use super::phases::Statuses;
 use super::reported_trades::Volume;
 use super::row::{ABSENT, Action, Finding, MarketRow};
 use super::tape::Tape;
@@ -58,7 +59,7 @@ pub struct Importer {
     pub(super) crossing: Crossing,
     /// Instruments that are declared but not yet defined. Each is defined at its first message.
     declared: BTreeMap<u32, Instrument>,
-    pub(super) halted: BTreeSet<u32>,
+    pub(super) statuses: Statuses,
     pub(super) aliases: Aliases,
     /// The orders that were cancelled as stale, by their id in the file.
     pub(super) stale: RecentOrders<MarketRow>,
@@ -98,7 +99,7 @@ impl Importer {
             log: LogBuilder::new(replica, secret),
             crossing,
             declared: BTreeMap::new(),
-            halted: BTreeSet::new(),
+            statuses: Statuses::default(),
             aliases: Aliases::default(),
             unreported: UnreportedFills::default(),
             unreported_as_taker: UnreportedFills::default(),
@@ -134,6 +135,25 @@ impl Importer {
 
     /// Imports the next message, possibly together with later ones.
     pub fn apply(&mut self, row: &MarketRow) {
+        if row.action == Action::Night as u8 {
+            self.flush();
+            self.import(row);
+            return self.clear_day();
+        }
+        if self.depth.is_given {
+            self.flush();
+        }
+        self.read_ahead(row);
+    }
+
+    /// Imports all messages that have been read.
+    pub(super) fn flush(&mut self) {
+        self.import_lookahead(0);
+        self.import_pending(0);
+        self.depth = Depth::default();
+    }
+
+    pub(super) fn read_ahead(&mut self, row: &MarketRow) {
         match self.crossing {
             Crossing::RemoveStale if self.depth.is_given => self.import_pending(LOOKAHEAD_ROWS),
             Crossing::Match => {
@@ -204,6 +224,7 @@ impl Importer {
         if let Some(terms) = self.declared.remove(&row.instrument) {
             self.log.define(&terms);
         }
+        self.end_night(row);
         adjustment_ns
     }
 
@@ -218,8 +239,10 @@ impl Importer {
         self.output.adjustment_max_ns = self.output.adjustment_max_ns.max(adjustment_ns);
         let before = self.before(row);
         if self.skip_repetition(row) || self.restore(row, action) {
-            return self.account(row, action, before);
+            self.account(row, action, before);
+            return self.update_phase(&MarketRow { action: 0, ..*row });
         }
+        self.statuses.check(row, action);
         match action {
             Action::Add | Action::AddUntraded => self.add(row, side_of(row)),
             Action::Reduce => self.reduce(row),
@@ -240,23 +263,26 @@ impl Importer {
             }
             Action::BrokenTrade => self.break_trade(row),
             Action::Clear => self.clear(row),
-            Action::Halt if self.halted.insert(row.instrument) => {
-                self.log.set_phase(row.instrument, TradingPhase::Halt)
-            }
-            Action::Resume => _ = self.halted.remove(&row.instrument),
-            Action::Halt | Action::List => {}
+            Action::Halt | Action::Resume => self.set_halted(row, action == Action::Halt),
+            Action::PreOpen | Action::Open | Action::Close | Action::Night => self.set_hours(row, action),
+            Action::List => {}
         }
         self.account(row, action, before);
         if matches!(action, Action::Trade | Action::Fill) {
             self.close_trade(row);
         }
-        self.resume_if_possible(&MarketRow { action: 0, ..*row });
+        self.update_phase(&MarketRow { action: 0, ..*row });
         self.report_unpriced(row);
     }
 
     /// Returns the volumes so far, by instrument id.
     pub fn volumes(&self) -> &[Volume] {
         &self.log.volumes
+    }
+
+    /// Returns the number of trades so far that contradict the stated hours.
+    pub fn trades_out_of_hours(&self) -> u64 {
+        self.statuses.trades_out_of_hours
     }
 
     /// Returns the state after the last command.
@@ -271,8 +297,7 @@ impl Importer {
 
     /// Ends the log.
     pub fn finish(&mut self) {
-        self.import_lookahead(0);
-        self.import_pending(0);
+        self.flush();
         self.play_tape(None, |_, _| true);
         self.log.close();
     }
@@ -374,8 +399,10 @@ impl Importer {
     /// Prepares the book for an order at the message's price.
     fn prepare_book(&mut self, row: &MarketRow, side: Side) {
         match self.log.engine().phase(row.instrument) {
-            // Exchanges collect orders during a halt, but the engine rejects them in its `Halt` phase.
-            Some(TradingPhase::Halt) => self.log.set_phase(row.instrument, TradingPhase::PreOpen),
+            // Exchanges collect orders while they are halted or closed, but the engine rejects them.
+            Some(TradingPhase::Halt | TradingPhase::Closed) => {
+                self.log.set_phase(row.instrument, TradingPhase::PreOpen)
+            }
             Some(TradingPhase::Continuous) if self.crosses(row.instrument, side, row.price) => match self.crossing {
                 Crossing::Match if self.has_executions && !self.tape.is_given() => self.check_cross(row, side),
                 Crossing::Match => {}

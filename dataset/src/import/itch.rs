@@ -1,6 +1,6 @@
 //! Decodes Nasdaq TotalView-ITCH 5.0. Integers are big-endian, and prices have four decimals.
 
-use super::row::{ABSENT, Action, MarketRow};
+use super::row::{ABSENT, Action, EVERY_INSTRUMENT, MarketRow};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A stock's symbol, padded with spaces.
@@ -97,7 +97,13 @@ impl ItchDecoder {
         let amount = |offset: usize| field(offset, 4) as i64;
         let timestamp =
             Some(field(5, 6)).filter(|&time| time <= TIMESTAMP_MAX_NS).ok_or("has a time beyond the end of the day")?;
+        let header = MarketRow {
+            message: self.messages + 1,
+            time_ns: self.midnight_ns + timestamp as i64,
+            ..MarketRow::default()
+        };
         let (action, stock_offset, quantity, price) = match message[0] {
+            b'S' => return Ok(self.system_event(message[11], header)),
             b'R' => (Action::List, Some(11), ABSENT, ABSENT),
             b'H' if message[19] == b'T' => (Action::Resume, Some(11), ABSENT, ABSENT),
             b'H' => (Action::Halt, Some(11), ABSENT, ABSENT),
@@ -126,8 +132,6 @@ impl ItchDecoder {
             return Ok(None);
         };
         Ok(Some(MarketRow {
-            message: self.messages + 1,
-            time_ns: self.midnight_ns + timestamp as i64,
             order: if has_order { field(11, 8) } else { 0 },
             new_order: if action == Action::Replace { field(19, 8) } else { 0 },
             price,
@@ -142,8 +146,18 @@ impl ItchDecoder {
                 b'P' => field(36, 8),
                 _ => 0,
             },
-            ..MarketRow::default()
+            ..header
         }))
+    }
+
+    /// Returns the row for the start or the end of system hours. Nasdaq also trades outside of its market hours.
+    fn system_event(&self, code: u8, header: MarketRow) -> Option<MarketRow> {
+        let action = match code {
+            b'S' => Action::Open,
+            b'E' => Action::Close,
+            _ => return None,
+        };
+        (!self.stocks.is_empty()).then_some(MarketRow { action: action as u8, instrument: EVERY_INSTRUMENT, ..header })
     }
 
     /// Returns the instrument id for a stock locate: `None` if it is not wanted, and 0 if no message has named it.

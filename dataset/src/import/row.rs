@@ -3,6 +3,8 @@
 
 /// Sentinel for a missing price or quantity.
 pub const ABSENT: i64 = i64::MIN;
+/// The instrument id of a message about the whole exchange.
+pub const EVERY_INSTRUMENT: u32 = 0;
 
 /// The effect of a market data message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -48,10 +50,18 @@ pub enum Action {
     DeleteRest,
     /// An order's time in force has ended, without a message.
     Expire,
+    /// The exchange collects orders without matching them.
+    PreOpen,
+    /// Trading hours begin. It ends the instrument's halt; for [`EVERY_INSTRUMENT`], it ends none.
+    Open,
+    /// Trading hours end, for the instrument or for [`EVERY_INSTRUMENT`].
+    Close,
+    /// The file of a day has ended, and with it all orders and ids. It has no message.
+    Night,
 }
 
 impl Action {
-    const ALL: [Self; 20] = {
+    const ALL: [Self; 24] = {
         use Action::*;
         [
             Add,
@@ -74,6 +84,10 @@ impl Action {
             Reject,
             DeleteRest,
             Expire,
+            PreOpen,
+            Open,
+            Close,
+            Night,
         ]
     };
 
@@ -93,7 +107,7 @@ impl Action {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[repr(C)]
 pub struct MarketRow {
-    /// Number of the message or line in its file, from 1.
+    /// Number of the message or line in its file, from 1. The upper bits identify the file.
     pub message: u64,
     /// The exchange's timestamp.
     pub time_ns: i64,

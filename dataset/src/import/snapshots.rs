@@ -9,7 +9,19 @@ use std::collections::{BTreeMap, BTreeSet};
 
 impl Importer {
     pub(super) fn clear(&mut self, row: &MarketRow) {
-        let (instrument, kept) = (row.instrument, self.take_repeated_orders(row));
+        let kept = self.take_repeated_orders(row);
+        self.clear_except(row.instrument, &kept);
+    }
+
+    /// Ends a day whose orders do not outlive it. The next day uses their ids and its match numbers again.
+    pub(super) fn clear_day(&mut self) {
+        for instrument in self.statuses.instruments() {
+            self.clear_except(instrument, &BTreeSet::new());
+        }
+        (self.aliases, self.absent_prices, self.recent_trades) = Default::default();
+    }
+
+    fn clear_except(&mut self, instrument: u32, kept: &BTreeSet<u64>) {
         for side in [Side::Buy, Side::Sell] {
             for (price, ..) in Vec::from_iter(self.log.engine().levels(instrument, side, usize::MAX)) {
                 let queue = self.queue(instrument, side, price);

@@ -33,7 +33,7 @@ impl Importer {
                 self.cancel_stale(row, &other);
             }
         }
-        self.resume_if_possible(row);
+        self.update_phase(row);
     }
 
     /// Checks a crossing order against the following messages of a file that reports executions. Cancels the crossed

@@ -84,6 +84,11 @@ impl ImporterHandle {
         self.0.replica().engine().last_trade_id()
     }
 
+    #[getter]
+    fn trades_out_of_hours(&self) -> u64 {
+        self.0.trades_out_of_hours()
+    }
+
     fn state(&self) -> State {
         State::of(self.0.replica(), self.0.replica().log_position())
     }
