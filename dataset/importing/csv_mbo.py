@@ -5,10 +5,11 @@ from collections.abc import Iterator
 from datetime import UTC
 from decimal import Decimal
 from pathlib import Path
+from typing import ClassVar
 
 import numpy as np
 
-from seriatim.dataset.importing.csv_reader import CsvTable, TimeOrder, name_key
+from seriatim.dataset.importing.csv_reader import CellBlock, CsvTable, Names, TimeOrder, name_key
 from seriatim.dataset.importing.csv_values import Numbers, Times, order_id
 from seriatim.dataset.importing.feed import ImportOptions
 from seriatim.dataset.importing.mbo import (
@@ -34,10 +35,16 @@ class CsvMboFeed(MboFeed):
     """A CSV export with or without `pretty_px`, `pretty_ts` and `map_symbols`. Optional columns may be missing."""
 
     name = "databento-csv"
+    column_names: ClassVar[Names] = COLUMN_NAMES
+    required: ClassVar[tuple[str, ...]] = REQUIRED
 
     def __init__(self, path: Path, options: ImportOptions) -> None:
         super().__init__(path, options)
-        self._table = CsvTable(path, COLUMN_NAMES, REQUIRED)
+        self.select(path)
+
+    def select(self, path: Path) -> None:
+        super().select(path)
+        self._table = CsvTable(path, self.column_names, self.required)
         self._numbers, self._times = Numbers(self._table.header.separator), Times(UTC, self.day)
         self._ids: dict[str, int] = {}
         self._names: dict[tuple[int, int], str] = {}
@@ -48,18 +55,7 @@ class CsvMboFeed(MboFeed):
         return self._names.get((instrument_id, day)) or str(instrument_id)
 
     def records(self) -> Iterator[tuple[np.ndarray, np.ndarray]]:
-        self.messages, order = 0, TimeOrder()
-        for block in self._table.blocks(self.on_open):
-            block.check_complete()
-            records = np.zeros(len(block.lines), mbo_type())
-            for field in self._table.header.columns.keys() & INTEGERS:
-                limit = np.iinfo(records[field].dtype).max
-                records[field] = block.parse(field, lambda cell, limit=limit: _whole_number(cell, limit))
-            records["ts_event"] = records["ts_recv"] = block.parse("ts_event", self._times.parse)
-            if self._has("ts_recv"):
-                records["ts_recv"] = block.parse("ts_recv", self._times.parse)
-            has_reliable_time = records["flags"] & (SNAPSHOT | BAD_RECEIVE_TIME) == 0
-            order.check(block, "ts_recv" if self._has("ts_recv") else "ts_event", records["ts_recv"], has_reliable_time)
+        for block, records in self.blocks(mbo_type(), INTEGERS):
             records["order_id"] = block.parse("order_id", order_id)
             records["action"] = block.parse("action", lambda cell: _letter(cell, "ACMRTFN"))
             records["side"] = block.parse("side", lambda cell: _letter(cell, "ABN"))
@@ -67,6 +63,23 @@ class CsvMboFeed(MboFeed):
             if self._is_fixed_point is None:
                 self._is_fixed_point = _are_fixed_point(block["price"], block.parse("price", self._number))
             records["price"] = block.parse("price", self._price)
+            yield records, np.array(block.lines)
+
+    def blocks(self, layout: np.dtype, integers: tuple[str, ...]) -> Iterator[tuple[CellBlock, np.ndarray]]:
+        """Yield each block with its records, which have their times, instruments and `integers` so far."""
+        self.messages, order = 0, TimeOrder()
+        for block in self._table.blocks(self.on_open):
+            block.check_complete()
+            records = np.zeros(len(block.lines), layout)
+            for field in self._table.header.columns.keys() & integers:
+                limit = np.iinfo(records[field].dtype).max
+                records[field] = block.parse(field, lambda cell, limit=limit: _whole_number(cell, limit))
+            records["ts_event"] = records["ts_recv"] = block.parse("ts_event", self._times.parse)
+            if self._has("ts_recv"):
+                records["ts_recv"] = block.parse("ts_recv", self._times.parse)
+            flags = records["flags"] if self._has("flags") else np.zeros(len(records), np.uint8)
+            has_reliable_time = flags & (SNAPSHOT | BAD_RECEIVE_TIME) == 0
+            order.check(block, "ts_recv" if self._has("ts_recv") else "ts_event", records["ts_recv"], has_reliable_time)
             if not self._has("instrument_id"):
                 records["instrument_id"] = block.parse(
                     "symbol", lambda name: self._ids.setdefault(name, len(self._ids))
@@ -74,10 +87,10 @@ class CsvMboFeed(MboFeed):
             keys = zip(records["instrument_id"].tolist(), (records["ts_recv"] // DAY_NS).tolist(), strict=True)
             self._names.update(zip(keys, block.parse("symbol", str), strict=True))
             self.messages += len(records)
-            yield records, np.array(block.lines)
+            yield block, records
         self.messages += self._table.comments
         self.skipped["comments"] = self._table.comments
-        self.notes += [note for note in self._table.notes() if note not in self.notes]
+        self.notes += self.new_notes(self._table.notes())
 
     def _has(self, field: str) -> bool:
         return field in self._table.header.columns

@@ -27,13 +27,23 @@ from seriatim.dataset.importing.csv_trades import as_rows, read_trades
 from seriatim.dataset.importing.csv_values import MISSING, Numbers, Times, order_id
 from seriatim.dataset.importing.csv_words import Meaning, parse_side, read_meanings
 from seriatim.dataset.importing.feed import Feed, ImportOptions
-from seriatim.dataset.importing.rows import ABSENT, ADDS, MARKET_ROW, OFFSETS_PER_TICK, SELL, Action, Crossing, Finding
+from seriatim.dataset.importing.rows import (
+    ABSENT,
+    ADDS,
+    MARKET_ROW,
+    MESSAGES_PER_FILE,
+    OFFSETS_PER_TICK,
+    SELL,
+    Action,
+    Crossing,
+    Finding,
+)
 from seriatim.dataset.importing.ticks import PriceGrid, in_offsets, set_prices
 from seriatim.errors import ConfigError
 from seriatim.schemas import TimeInForce
 
 GENERATED_ID_BASE = 1 << 63
-"""A new order without an id is assigned this base plus its line number. Hashed ids are all lower."""
+"""A new order without an id is assigned this base plus its message number. Hashed ids are all lower."""
 PRICES = ("price", "new_price", "last_price")
 QUANTITIES = ("quantity", "new_quantity", *FILL_FIELDS)
 OUTLIER_RATIO = 1_000
@@ -87,6 +97,7 @@ class CsvFeed(Feed):
         super().__init__(path, options)
         self._table = open_orders(path, options.column)
         self._numbers = Numbers(self._table.header.separator)
+        self._readers = {path: (self._table, self._numbers)}
         self.times = Times(options.zone or UTC, self.day)
         self.ids: dict[str, int] = {}
         """The id of each wanted instrument, by its cell in the symbol column."""
@@ -96,27 +107,43 @@ class CsvFeed(Feed):
         self._states, self._rounding, self._expiries = OrderStates(), Rounding(), Expiries()
         self._has_states = bool(self._table.header.columns.keys() & {"status", "last_price", *FILL_FIELDS})
 
+    def select(self, path: Path) -> None:
+        super().select(path)
+        self.times.forget_day()
+        if path not in self._readers:
+            table = open_orders(path, self.options.column)
+            if fields := table.header.columns.keys() ^ self._table.header.columns.keys():
+                problem = f"differ in having a column for the {min(fields)}"
+                raise ConfigError(f"{self._table.path} and {path} {problem}: give them the same columns")
+            self._readers[path] = table, Numbers(table.header.separator)
+        self._table, self._numbers = self._readers[path]
+
+    def times_ns(self) -> Iterator[np.ndarray]:
+        return (np.array(block.parse_times(self.times), np.int64) for block in self._table.blocks())
+
     def batches(self) -> Generator[np.ndarray]:
         yield from self._find_instruments()
         held = np.zeros(0, MARKET_ROW)
-        for block in self._table.blocks(self.on_open):
-            self.messages += len(block.lines)
-            rows = np.concatenate((held, self._rows(block)))
-            _mark_untraded(rows)
-            is_held = np.zeros(len(rows), bool)
-            is_held[np.flatnonzero(rows["action"])[-1:]] = True  # the next block's first row may delete its order
-            held = rows[is_held]
-            yield rows[~is_held]
+        for _ in self.each_file():
+            for block in self._table.blocks(self.on_open):
+                self.messages += len(block.lines)
+                rows = np.concatenate((held, self.numbered(self._rows(block))))
+                _mark_untraded(rows)
+                is_held = np.zeros(len(rows), bool)
+                is_held[np.flatnonzero(rows["action"])[-1:]] = True  # the next block's first row may delete its order
+                held = rows[is_held]
+                yield rows[~is_held]
+            self.messages += self._table.comments
+            self.skipped["comments"] = self._table.comments
+            self.notes[:0] = self.new_notes(self._table.notes())
         yield held
-        self.messages += self._table.comments
-        self.skipped["comments"] = self._table.comments
         self._add_notes()
 
     def _find_instruments(self) -> Iterator[np.ndarray]:
         """Infer each symbol's tick and lot size. Yields empty batches, so that progress is reported."""
         extents: dict[str, _Extent] = {}
         has_symbols = "symbol" in self._table.header.columns
-        for block in self._table.blocks(self.on_open):
+        for block in (block for _ in self.each_file() for block in self._table.blocks(self.on_open)):
             symbols = block.parse("symbol", str)
             for symbol in dict.fromkeys(symbols):
                 if not (has_symbols and self.options.symbol) or symbol in self.options.symbol:
@@ -129,18 +156,34 @@ class CsvFeed(Feed):
             self.check_symbols(set(extents))
         if all(extent.first_action == Action.CLEAR for extent in extents.values()):
             self.coverage = Coverage(Extent.WHOLE)
+        name = "" if has_symbols else self._common_symbol()
+        if self.options.trades and self.has_several_files:
+            super().select(self.options.trades)  # its times take a missing date from its own name
+            self.times.forget_day()
         trades = read_trades(self.options.trades, extents, self.times, self.notes) if self.options.trades else []
         for trade in trades:
             extents[trade.symbol].add_price(trade.price, is_trade=True)
             extents[trade.symbol].add_quantity(trade.quantity)
             extents[trade.symbol].trade_max = max(extents[trade.symbol].trade_max, trade.quantity)
-        self._add_instruments(extents)
+        self._add_instruments(extents, name)
         self.tape = as_rows(trades, dict(zip(extents, self.instruments, strict=True)))
+        if self.options.trades:
+            self.tape["message"] += np.uint64(self.first_number(self.options.trades))
         self.tape_quantity = sum((trade.quantity for trade in trades), Decimal(0))
 
-    def _add_instruments(self, extents: dict[str, _Extent]) -> None:
+    def _common_symbol(self) -> str:
+        """The symbol of files without a column for it."""
+        (name, path), *others = {self.default_symbol(): path for path in self.each_file()}.items()
+        for other, other_path in others:
+            raise ConfigError(
+                f"{path} and {other_path} have no symbols, and their names begin with {name} and {other}: add "
+                "--symbol NAME if they hold one instrument, or else import each into a journal of its own"
+            )
+        return name
+
+    def _add_instruments(self, extents: dict[str, _Extent], default_name: str) -> None:
         for symbol, extent in extents.items():
-            name, exact = symbol or self.default_symbol(), Decimal(1).scaleb(-extent.quantity_decimals)
+            name, exact = symbol or default_name, Decimal(1).scaleb(-extent.quantity_decimals)
             tick_size = self.choose_tick_size(name, extent.prices)
             lot_size = self.options.lot_size or extent.lot_size()
             self.ids[symbol] = self.add_instrument(name, tick_size, lot_size)
@@ -225,7 +268,9 @@ class CsvFeed(Feed):
         np.copyto(rows["order"], np.array(block.parse("maker_id", order_id), np.uint64), where=lacks_id & is_execution)
         rows["action"][is_execution & lacks_id & lacks_maker] = Action.HIDDEN_TRADE
         needs_id = lacks_id & (is_add | (rows["action"] == Action.REJECT))
-        rows["order"][needs_id] = rows["message"][needs_id] + np.uint64(GENERATED_ID_BASE)
+        rows["order"][needs_id] = rows["message"][needs_id] + np.uint64(
+            GENERATED_ID_BASE + self.paths.index(self.path) * MESSAGES_PER_FILE
+        )
 
     def _read_prices(self, block: CellBlock, rows: np.ndarray, meanings: list[Meaning], is_add: np.ndarray) -> None:
         rows["price"], price = self._prices(block, rows, "price"), rows["price"]
@@ -335,12 +380,11 @@ class CsvFeed(Feed):
     def _add_notes(self) -> None:
         for name in ("date", "zone"):
             if getattr(self.options, name) and name not in self.times.missing_parts:
-                raise ConfigError(f"the times in {self.path} have their own {name}: omit --{name}")
+                raise ConfigError(f"the times in {self.title} have their own {name}: omit --{name}")
         if "zone" in self.times.missing_parts and self.options.zone is None:
             self.notes.append("times without a zone were read as UTC; --zone names another")
         if self.times.has_seconds_of_day:
             self.notes.append("times were read as seconds after midnight")
-        self.notes[:0] = self._table.notes()
         self._add_column_notes()
 
     def _add_column_notes(self) -> None:

@@ -105,6 +105,11 @@ class Times:
         self.missing_parts: set[str] = set()
         """The parts (`date`, `zone`) that were missing from at least one parsed time."""
 
+    def forget_day(self) -> None:
+        """Call `day` again for the next time without a date, which is in another file."""
+        self._day.cache_clear()
+        self._whole_seconds.cache_clear()
+
     def parse(self, cell: str, day: str = "") -> int:
         """A time in nanoseconds since 1970. `day` is the row's date, if any; it applies to seconds after midnight."""
         if cell.isascii() and cell.isdecimal():

@@ -1,7 +1,7 @@
 """A Databento Binary Encoding (DBN) file as a feed.
 
-Databento's library decodes the metadata and the rare records, whose layouts depend on the version. MBO records have one
-layout, and are viewed as arrays: the library would allocate an object per record.
+Databento's library decodes the metadata and the rare records, whose layouts depend on the version. MBO and status
+records have one layout, and are viewed as arrays: the library would allocate an object per record.
 """
 
 import io
@@ -17,8 +17,9 @@ import numpy as np
 from seriatim._common.extras import optional_extra
 from seriatim._common.text_files import open_binary
 from seriatim.dataset.importing.feed import ImportOptions
-from seriatim.dataset.importing.mbo import DAY_NS, HALT, MBO_BYTES, RESUME, UNDEFINED_PRICE, MboFeed, mbo_type
+from seriatim.dataset.importing.mbo import DAY_NS, MBO_BYTES, UNDEFINED_PRICE, MboFeed, mbo_type
 from seriatim.dataset.importing.price_levels import holds_levels
+from seriatim.dataset.importing.status import STATUS_BYTES, as_mbo, status_type
 from seriatim.errors import ConfigError
 
 PRELUDE_BYTES = 8
@@ -28,10 +29,9 @@ HEADER_BYTES = 16
 LENGTH_UNIT_BYTES = 4
 READ_BYTES = 1 << 20
 MBO, STATUS, DEFINITION, SYMBOL_MAPPING = 0xA0, 0x12, 0x13, 0x16
+RECORD_BYTES_MIN = {MBO: MBO_BYTES, STATUS: STATUS_BYTES}
 LEVEL_TYPES = {0x01, 0x0A, 0xB1, *range(0xC0, 0xC6)}
 """The record types of the schemas of price levels: MBP-1, MBP-10, CMBP-1 and the kinds of BBO."""
-STATUS_ACTIONS = {7: RESUME, 8: HALT, 9: HALT, 10: HALT}
-"""Our action for each DBN status action: 7 trading, 8 halt, 9 pause, 10 suspend."""
 EPOCH = date(1970, 1, 1)
 
 
@@ -45,6 +45,7 @@ class DbnFeed(MboFeed):
 
     name = "dbn"
     member = ".dbn"
+    schema = "mbo"
 
     def __init__(self, path: Path, options: ImportOptions) -> None:
         super().__init__(path, options)
@@ -77,7 +78,7 @@ class DbnFeed(MboFeed):
         metadata = self._decode(decoder, prelude + file.read(length))
         if re.search("mbp|bbo", str(metadata.schema)):
             raise holds_levels(self.path, f"the schema {metadata.schema}", "request the schema mbo")
-        if metadata.schema is not None and str(metadata.schema) != "mbo":
+        if metadata.schema is not None and str(metadata.schema) != self.schema:
             raise ConfigError(f"{self.path} has the schema {metadata.schema}, without orders: request the schema mbo")
         self._intervals = {}
         for requested, intervals in metadata.mappings.items():
@@ -112,18 +113,19 @@ class DbnFeed(MboFeed):
         offset = 0
         while offset + HEADER_BYTES <= len(data):
             length, rtype, count = data[offset] * LENGTH_UNIT_BYTES, data[offset + 1], 1
-            if length < (MBO_BYTES if rtype == MBO else HEADER_BYTES):
+            if length < RECORD_BYTES_MIN.get(rtype, HEADER_BYTES):
                 raise ConfigError(f"{self.path} is not a valid DBN file: record {self.messages + 1:,} is too short")
             if is_dbn(data[offset : offset + PRELUDE_BYTES]):
-                advice = "merge them with Databento's `dbn` command, or import each"
+                advice = "pass the original files to the import instead"
                 raise ConfigError(f"{self.path} has a second DBN file after record {self.messages:,}: {advice}")
             if offset + length > len(data):
                 break
-            if rtype == MBO:
-                records = np.frombuffer(data, mbo_type(length), (len(data) - offset) // length, offset)
-                is_other = (records["length"] != data[offset]) | (records["rtype"] != MBO)
+            if rtype in (MBO, STATUS):
+                layout = mbo_type(length) if rtype == MBO else status_type(length)
+                records = np.frombuffer(data, layout, (len(data) - offset) // length, offset)
+                is_other = (records["length"] != data[offset]) | (records["rtype"] != rtype)
                 count = int(is_other.argmax()) or len(records)
-                yield records[:count], np.arange(count) + self.messages + 1
+                yield records[:count] if rtype == MBO else as_mbo(records[:count]), np.arange(count) + self.messages + 1
             elif rtype == SYMBOL_MAPPING:
                 mapping = self._decode(decoder, data[offset : offset + length])
                 self._intervals[mapping.instrument_id] = [(range(0), mapping.stype_out_symbol)]
@@ -131,16 +133,6 @@ class DbnFeed(MboFeed):
                 self.skipped["level_records"] += 1
             elif rtype == DEFINITION:
                 self._define(self._decode(decoder, data[offset : offset + length]))
-            elif rtype == STATUS:
-                yield _as_mbo(self._decode(decoder, data[offset : offset + length])), np.array([self.messages + 1])
             self.messages += count
             offset += count * length
         return data[offset:]
-
-
-def _as_mbo(status: Any) -> np.ndarray:
-    records = np.zeros(1, mbo_type())
-    for name in ("publisher_id", "instrument_id", "ts_event", "ts_recv"):
-        records[name] = int(getattr(status, name))
-    records["action"] = STATUS_ACTIONS.get(int(getattr(status.action, "value", status.action)), ord("N"))
-    return records

@@ -3,7 +3,7 @@
 import re
 from abc import ABC, abstractmethod
 from collections import Counter
-from collections.abc import Generator
+from collections.abc import Generator, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import date, datetime, time, tzinfo
@@ -17,7 +17,7 @@ import numpy as np
 
 from seriatim._common.text_files import open_binary
 from seriatim.dataset.coverage import Coverage, Extent
-from seriatim.dataset.importing.rows import MARKET_ROW, Crossing
+from seriatim.dataset.importing.rows import MARKET_ROW, MESSAGES_PER_FILE, Crossing
 from seriatim.dataset.importing.ticks import PriceGrid
 from seriatim.dataset.times import SECOND_NS
 from seriatim.engine import Instrument
@@ -51,14 +51,14 @@ class ImportOptions:
 
 
 class Feed(ABC):
-    """A file of market data. Opening or reading it raises ConfigError if the file or an option is invalid."""
+    """Files of market data in one format. Opening or reading raises ConfigError if a file or an option is invalid."""
 
     name: ClassVar[str]
     crossing: ClassVar[Crossing]
     supported: ClassVar[tuple[str, ...]]
     """The options that apply to the format, besides `format` and `symbol`."""
     passes: int = 1
-    """The number of passes over the file."""
+    """The number of passes over each file."""
     member: ClassVar[str] = "message"
     """Name fragment that selects the file to read when a zip archive holds several."""
 
@@ -66,7 +66,13 @@ class Feed(ABC):
         for name in ImportOptions.__slots__:
             if getattr(options, name) and name not in ("format", "symbol", *self.supported):
                 raise ConfigError(f"--{name.replace('_', '-')} does not apply to {path}, whose format is {self.name}")
-        self.path, self.options = path, options
+        self.options = options
+        self.path = path
+        """The file that is being read."""
+        self.paths = [path]
+        """The files to read, in time order."""
+        self._first_numbers: dict[Path, int] = {}
+        self._numbered: list[Path] = []
         self.instruments: list[Instrument] = []
         """The instruments of the rows read so far. Their ids count from 1."""
         self.messages = 0
@@ -83,21 +89,83 @@ class Feed(ABC):
         """The trades of `--trades`, and their quantity before rounding."""
         self._symbols: set[str] = set()
         self._spellings: dict[str, str] = {}
-        self._files: list[BinaryIO] = []
+        self._file: BinaryIO | None = None
+        self._file_bytes = self._read_bytes = 0
 
     @abstractmethod
     def batches(self) -> Generator[np.ndarray]:
         """Read the file as MARKET_ROW arrays. A message that is left out has the action 0, and a finding."""
 
+    @abstractmethod
+    def times_ns(self) -> Iterator[np.ndarray]:
+        """Read the file's times, by which it is ordered among others, as int64 arrays."""
+
+    def each_file(self) -> Iterator[Path]:
+        """Select each file in turn. `messages` and `skipped` count the current file, and afterwards all files."""
+        messages, skipped = 0, Counter[str]()
+        for path in self.paths:
+            self.select(path)
+            self.messages = 0
+            self.skipped.clear()
+            yield path
+            messages += self.messages
+            skipped.update(self.skipped)
+        self.messages = messages
+        self.skipped.clear()
+        self.skipped.update(skipped)
+
+    def select(self, path: Path) -> None:
+        """Make a file the current one."""
+        self.path = path
+        with suppress(AttributeError):
+            del self.file_names
+
+    @property
+    def has_several_files(self) -> bool:
+        """True if a message's number alone does not identify it."""
+        return len(self.paths) > 1
+
+    @property
+    def title(self) -> str:
+        """The files, as the subject of an error."""
+        return f"{self.paths[0]} to {self.paths[-1]}" if len(self.paths) > 1 else str(self.paths[0])
+
+    def first_number(self, path: Path) -> int:
+        """The number to add to those of a file's messages, so that `locate` finds the file."""
+        if path not in self._first_numbers:
+            self._first_numbers[path] = len(self._numbered) * MESSAGES_PER_FILE
+            self._numbered.append(path)
+        return self._first_numbers[path]
+
+    def numbered(self, rows: np.ndarray) -> np.ndarray:
+        """Mark rows as those of the current file, in place."""
+        rows["message"] += np.uint64(self.first_number(self.path))
+        return rows
+
+    def locate(self, message: int) -> tuple[Path, int]:
+        """The file of a row, and the number of its message or line there."""
+        index, number = divmod(int(message), MESSAGES_PER_FILE)
+        return self._numbered[index], number
+
+    def new_notes(self, notes: Iterable[str]) -> list[str]:
+        """The notes on the current file that have not been added yet, with the file's name if there are several."""
+        prefix = f"{self.path.name}: " * self.has_several_files
+        return [prefix + note for note in notes if prefix + note not in self.notes]
+
     def on_open(self, file: BinaryIO) -> None:
-        """Note the start of a pass over the file."""
-        self._files.append(file)
+        """Note the start of a pass over the current file."""
+        self._read_bytes += self._file_bytes
+        self._file, self._file_bytes = file, self.path.stat().st_size
+
+    @cached_property
+    def _total_bytes(self) -> int:
+        return max(sum(path.stat().st_size for path in self.paths), 1)
 
     @property
     def progress(self) -> float:
         """The fraction of all passes that has been read."""
-        size = max(self.path.stat().st_size, 1)
-        return sum(1 if file.closed else file.tell() / size for file in self._files) / self.passes
+        offset = self._file_bytes if self._file is None or self._file.closed else self._file.tell()
+        return min((self._read_bytes + offset) / self._total_bytes / self.passes, 1)
 
     def add_instrument(self, name: str, tick_size: Decimal, lot_size: Decimal = Decimal(1)) -> int:
         """Add an instrument and return its id. A name that is not a valid symbol, or is in use, is adapted."""
@@ -137,9 +205,9 @@ class Feed(ABC):
         return next(iter(self.options.symbol), word[0].upper()[:SYMBOL_BYTES] if word else "UNKNOWN")
 
     def check_symbols(self, found: set[str]) -> None:
-        """Raise ConfigError unless the file has every symbol given with `--symbol`."""
+        """Raise ConfigError unless the files have every symbol given with `--symbol`."""
         if missing := [symbol for symbol in self.options.symbol if symbol not in found]:
-            raise ConfigError(f"{self.path} has no symbol {', '.join(missing)}: check its spelling and case")
+            raise ConfigError(f"{self.title} has no symbol {', '.join(missing)}: check its spelling and case")
 
     def day(self) -> date:
         """The date to use for times without a date: `--date`, or else the date in the file's name."""

@@ -1,7 +1,7 @@
-"""Imports a file: detects its format, passes its rows through the native importer, and writes the journal."""
+"""Imports files: detects their format, passes their rows through the native importer, and writes the journal."""
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import closing
 from pathlib import Path
 from typing import Any
@@ -14,13 +14,17 @@ from seriatim.dataset.importing import csv_columns, csv_mbo, csv_orders, csv_wor
 from seriatim.dataset.importing.csv_reader import find_header, first_lines, name_key
 from seriatim.dataset.importing.dbn import DbnFeed, is_dbn
 from seriatim.dataset.importing.feed import SYMBOL_BYTES, Feed, ImportOptions
+from seriatim.dataset.importing.file_order import check_distinct, in_time_order, span_of
 from seriatim.dataset.importing.itch import ItchFeed, is_itch
 from seriatim.dataset.importing.lobster import LobsterFeed
+from seriatim.dataset.importing.lobster_book import without_book_files
+from seriatim.dataset.importing.mbo import MboFeed
 from seriatim.dataset.importing.new_journal import NewJournal, new_journal
 from seriatim.dataset.importing.numeric_text import cells_of, is_header_line, number_of, split
 from seriatim.dataset.importing.price_levels import check_not_levels, holds_levels
 from seriatim.dataset.importing.report import FindingCallback, ImportReport
 from seriatim.dataset.importing.rows import MARKET_ROW
+from seriatim.dataset.importing.status_files import StatusFiles, status_reader
 from seriatim.dataset.times import SECOND_NS, format_time
 from seriatim.engine.sizes import size_parts
 from seriatim.errors import ConfigError
@@ -40,6 +44,8 @@ OTHER_FORMATS = {
 }
 AHEAD_MAX_NS = 60 * SECOND_NS
 """How far a message's time may lie in the future. A node's clock would continue from the journal's last time."""
+ORDERING_SHARE = 0.2
+"""The part of the progress that stands for the pass which orders several files."""
 
 
 def detect_format(path: Path) -> str:
@@ -85,29 +91,31 @@ def _is_lobster(lines: list[str]) -> bool:
 
 
 def import_file(
-    path: Path,
+    path: Path | Sequence[Path],
     folder: Path,
     options: ImportOptions | None = None,
     *,
     on_progress: Callable[[float], None] = lambda _: None,
     on_finding: FindingCallback | None = None,
 ) -> dict[str, Any]:
-    """Import a file of market data as a new journal in `folder`, and return the report.
+    """Import a file of market data, or several in any order, as a new journal in `folder`, and return the report.
 
     Raises ConfigError for an invalid file or option, `JournalError` and OSError. A failed import leaves no journal.
     """
     options, start = options or ImportOptions(), time.monotonic()
-    for each in filter(None, (path, options.trades)):
+    paths = [path] if isinstance(path, Path) else list(path)
+    for each in filter(None, (*paths, options.trades)):
         if each.exists() and not each.is_file():
             raise ConfigError(f"{each} is not a regular file, but the import reads it twice: save it to a file first")
-    if options.format not in ("itch", "dbn"):
-        check_not_levels(path, options.column)
-    feed = FEEDS[options.format or ("csv" if options.column else detect_format(path))](path, options)
+    feed, statuses = _open_feed(paths, options)
     with new_journal(folder) as journal, closing(feed.batches()) as batches:
+        done = ORDERING_SHARE * (len(paths) > 1)
+        if done:
+            _order_files(feed, statuses, lambda fraction: on_progress(done * fraction))
         run = _Import(feed, journal, ImportReport(feed, on_finding))
         for rows in batches:
             run.apply(rows)
-            on_progress(feed.progress)
+            on_progress(done + (1 - done) * feed.progress)
         result = run.finish()
     return {
         "journal": str(folder),
@@ -117,12 +125,51 @@ def import_file(
     }
 
 
-def _check_times(path: Path, rows: np.ndarray) -> None:
+def _open_feed(paths: list[Path], options: ImportOptions) -> tuple[Feed, dict[Path, type[MboFeed]]]:
+    """A feed of the files of orders, and the reader of each status file."""
+    check_distinct(paths)
+    paths, member = without_book_files(paths), FEEDS[options.format or "csv"].member
+    statuses = {path: reader for path in paths if (reader := status_reader(path, member))}
+    if not (orders := [path for path in paths if path not in statuses]):
+        problem = f"{paths[0]} has status records, without orders" if paths else "there is no file to import"
+        raise ConfigError(problem + ": request the schema mbo, and pass both files" * bool(paths))
+    for path in orders if options.format not in ("itch", "dbn") else ():
+        check_not_levels(path, options.column)
+    formats = {options.format or ("csv" if options.column else detect_format(path)): path for path in orders}
+    (name, path), *others = formats.items()
+    for other, other_path in others:
+        raise ConfigError(f"{path} has the format {name}, but {other_path} has {other}: pass files of one format")
+    feed = FEEDS[name](path, options)
+    feed.paths = orders
+    if statuses and not isinstance(feed, MboFeed):
+        raise ConfigError(f"{next(iter(statuses))} has Databento's status records, but {path} has the format {name}")
+    return feed, statuses
+
+
+def _order_files(feed: Feed, statuses: dict[Path, type[MboFeed]], on_progress: Callable[[float], None]) -> None:
+    """Read the times of all files, and give the feed those that have messages, in time order."""
+    readers: dict[Path, type[Feed]] = dict.fromkeys(feed.paths, type(feed)) | statuses
+    spans = []
+    for count, (path, reader) in enumerate(readers.items(), 1):
+        if span := span_of(reader(path, ImportOptions() if path in statuses else feed.options)):
+            spans.append(span)
+        else:
+            feed.notes.append(f"{path.name} has no messages")
+        on_progress(count / len(readers))
+    if not (orders := in_time_order(span for span in spans if span.path not in statuses)):
+        return
+    feed.paths = [span.path for span in orders]
+    if ordered := {span.path: statuses[span.path] for span in in_time_order(s for s in spans if s.path in statuses)}:
+        assert isinstance(feed, MboFeed)
+        feed.merge = StatusFiles(feed, ordered, orders[0].first_ns, orders[-1].last_ns).merge
+
+
+def _check_times(feed: Feed, rows: np.ndarray) -> None:
     is_invalid = (rows["time_ns"] <= 0) | (rows["time_ns"] > time.time_ns() + AHEAD_MAX_NS)
     for row in rows[is_invalid][:1]:
-        time_ns = int(row["time_ns"])
+        time_ns, (path, message) = int(row["time_ns"]), feed.locate(row["message"])
         problem = f"is in the future, at {format_time(time_ns)}" if time_ns > 0 else "has no valid time"
-        raise ConfigError(f"{path}: message {row['message']:,} {problem}; check the date and the zone")
+        raise ConfigError(f"{path}: message {message:,} {problem}; check the date and the zone")
 
 
 class _Import:
@@ -144,7 +191,7 @@ class _Import:
         if len(rows := rows if is_kept.all() else rows[is_kept]):
             if self._importer.state().seq >= self._journal.next_snapshot_seq:
                 self._journal.add_snapshot(*self._snapshot())
-            _check_times(self._feed.path, rows)
+            _check_times(self._feed, rows)
             self._first_ns = self._first_ns or self._start(int(rows["time_ns"][0]))
             if self._feed.depth is None:
                 self._importer.apply(rows)
@@ -157,7 +204,7 @@ class _Import:
         self._importer.set_book_tag(self._feed.coverage.tag)
         if self._feed.options.trades is None or not len(tape := self._feed.tape):
             return first_ns
-        _check_times(self._feed.options.trades, tape)
+        _check_times(self._feed, tape)
         self._importer.set_tape(tape)
         return min(first_ns, int(tape["time_ns"][0]))
 
@@ -185,8 +232,13 @@ class _Import:
             causes = "".join(
                 "; {count:,} are {description}".format(**each) for each in self._report.left_out().values()
             )
-            raise ConfigError(f"{feed.path} has no orders among its {feed.messages:,} messages{causes}")
+            raise ConfigError(f"{feed.title} has no orders among its {feed.messages:,} messages{causes}")
         self._importer.finish()
+        if count := self._importer.trades_out_of_hours:
+            feed.warnings.append(
+                f"{count:,} of the trades are outside of the stated trading hours, so they are reported trades; "
+                "check that the status records cover every day"
+            )
         (data, state), trades, volumes = self._snapshot(), self._importer.trades, self._importer.volumes()
         del self._importer  # free its memory before the snapshot is loaded for verification
         self._journal.add_last_snapshot(data, state)

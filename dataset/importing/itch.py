@@ -1,7 +1,8 @@
 """A Nasdaq TotalView-ITCH 5.0 file as a feed. `dataset/src/import/itch.rs` decodes the messages."""
 
 import re
-from collections.abc import Generator
+from collections.abc import Generator, Iterator
+from datetime import date
 
 import numpy as np
 
@@ -14,6 +15,8 @@ from seriatim.errors import ConfigError
 
 READ_BYTES = 1 << 20
 STOCK_BYTES = 8
+HEAD_BYTES = 14
+"""The length of a system event with its prefix."""
 END_OF_SESSION = b"\0\0"
 """An empty message may end a file in Nasdaq's BinaryFILE format."""
 START_OF_MESSAGES = re.compile(rb"(\0.)?S.{10}O", re.DOTALL)
@@ -34,7 +37,7 @@ def is_itch(head: bytes) -> bool:
 
 
 class ItchFeed(StockFeed):
-    """An ITCH feed: one day's visible orders for all stocks."""
+    """An ITCH feed: the visible orders of all stocks, in a file for each day."""
 
     name = "itch"
     crossing = Crossing.SUSPEND
@@ -45,27 +48,53 @@ class ItchFeed(StockFeed):
         wanted = [symbol.encode().ljust(STOCK_BYTES) for symbol in self.options.symbol]
         if any(len(stock) > STOCK_BYTES for stock in wanted):
             raise ConfigError(f"a symbol in ITCH has at most {STOCK_BYTES} characters; repeat --symbol for several")
+        is_whole: dict[date, bool] = {}
+        for _ in self.each_file():
+            is_whole.setdefault(self.day(), bool(START_OF_MESSAGES.match(self._head())))
+        if all(is_whole.values()):
+            self.coverage = Coverage(Extent.WHOLE)
         names: set[str] = set()
+        decoder, ids = None, [0]
+        for _ in self.each_file():
+            if self.begins_day() or decoder is None:
+                yield self.night()
+                decoder, ids = self._decoder(wanted), [0]
+            for rows in self._rows(decoder):
+                for stock in decoder.stocks(len(ids) - 1):
+                    names.add(name := stock.decode().rstrip())
+                    ids.append(self.instrument_of(name))
+                rows["instrument"] = np.array(ids, np.uint32)[rows["instrument"]]
+                yield self.numbered(self.in_ticks(rows))
+        self.check_symbols(names)
+        self.add_tick_notes()
+
+    def times_ns(self) -> Iterator[np.ndarray]:
+        return (rows["time_ns"] for rows in self._rows(self._decoder([])))
+
+    def _decoder(self, wanted: list[bytes]) -> ItchDecoder:
+        return ItchDecoder(self.new_york_midnight_ns(), self._head().startswith(b"\0"), wanted)
+
+    def _head(self) -> bytes:
+        with open_binary(self.path, wanted=self.member) as file:
+            return file.read(HEAD_BYTES)
+
+    def _rows(self, decoder: ItchDecoder) -> Iterator[np.ndarray]:
+        """Decode the current file. The decoder may have read earlier parts of its day."""
+        messages, unwanted = decoder.messages, decoder.unwanted
         with open_binary(self.path, wanted=self.member, on_open=self.on_open) as file:
             data = file.read(READ_BYTES)
-            decoder = ItchDecoder(self.new_york_midnight_ns(), data.startswith(b"\0"), wanted)
-            if START_OF_MESSAGES.match(data):
-                self.coverage = Coverage(Extent.WHOLE)
             while True:
                 try:
-                    rows, length = decoder.decode(data)
+                    decoded, length = decoder.decode(data)
                 except ValueError as error:
-                    problem = f"message {decoder.messages + 1:,} {error}"
+                    problem = f"message {decoder.messages - messages + 1:,} {error}"
                     raise ConfigError(f"{self.path} is not a valid ITCH 5.0 file: {problem}") from None
-                for stock in decoder.stocks(len(self.instruments)):
-                    names.add(name := stock.decode().rstrip())
-                    self.add_instrument(name, self.tick_size)
-                self.messages, self.skipped["other_symbols"] = decoder.messages, decoder.unwanted
-                yield self.in_ticks(np.frombuffer(rows, MARKET_ROW))
+                self.messages, self.skipped["other_symbols"] = decoder.messages - messages, decoder.unwanted - unwanted
+                rows = np.frombuffer(decoded, MARKET_ROW)
+                rows["message"] -= np.uint64(messages)
+                yield rows
                 data = data[length:] + (more := file.read(READ_BYTES))
                 if not more:
                     break
         if data not in (b"", END_OF_SESSION):
             raise ConfigError(f"{self.path} is cut short within message {self.messages + 1:,}: download it again")
-        self.check_symbols(names)
-        self.add_tick_notes()

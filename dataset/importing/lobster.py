@@ -1,7 +1,7 @@
 """A LOBSTER message file as a feed."""
 
 import re
-from collections.abc import Generator
+from collections.abc import Generator, Iterator
 from contextlib import closing
 
 import numpy as np
@@ -18,40 +18,67 @@ ACTIONS = np.array(
     [0, Action.ADD, Action.REDUCE, Action.DELETE, Action.EXECUTE, Action.HIDDEN_TRADE, Action.CROSS_TRADE, Action.HALT]
 )
 """The action for each LOBSTER message type."""
+WITHOUT_BOOK_FILE = "without its order book file, the book lacks what changed beyond the file's levels"
 LEVELS_IN_NAME = re.compile(r"message[-_]([0-9]{1,3})(?![0-9])", re.IGNORECASE)
 RESUME_PRICE = 1
 """The price of a halt message when trading resumes. It is -1 at the halt, and 0 when only quoting resumes."""
 
 
 class LobsterFeed(StockFeed):
-    """A LOBSTER feed: one day's changes to the best levels of one stock's book."""
+    """A LOBSTER feed: the changes to the best levels of a stock's book, in a file for each day."""
 
     name = "lobster"
     crossing = Crossing.REMOVE_STALE
     supported = ("date", "zone", "tick_size", "order_book", "no_order_book")
 
     def batches(self) -> Generator[np.ndarray]:
-        instrument, book = self.add_instrument(self.default_symbol(), self.tick_size), self._book_file()
-        if book is not None and self.options.order_book is None:
-            book = self._book_file() if (yield from self._fits(book, instrument)) else None
-        if book is None:
-            levels = LEVELS_IN_NAME.search(self.file_names[0])
-            self.coverage = Coverage(Extent.CHANGES, int(levels[1]) if levels else 0)
-            yield from map(self.in_ticks, self._messages(instrument))
-            self.notes.append("without its order book file, the book lacks what changed beyond the file's levels")
-        else:
-            for rows, depth in book.pair(self._messages(instrument)):
-                self.coverage = Coverage(Extent.LEVELS, book.levels)
-                self.depth = self._depth_in_ticks(depth, rows["message"])
-                yield self.in_ticks(rows)
-            self.notes += [f"the book follows {book.path.name}, to level {book.levels}", *book.notes]
+        coverages = []
+        for _ in self.each_file():
+            coverages.append((yield from self._file_coverage()))
+        with_books = [each for each in coverages if each.extent == Extent.LEVELS]
+        extent = Extent.LEVELS if with_books == coverages else Extent.CHANGES
+        self.coverage = Coverage(extent, min((each.levels for each in coverages if each.levels), default=0))
+        if with_books and self.has_several_files:
+            self.notes.append(
+                f"{len(with_books):,} of the files have an order book file, to level {min(with_books).levels}"
+            )
+        for _, coverage in zip(self.each_file(), coverages, strict=True):
+            self.depth = None
+            if self.begins_day(symbol := self.default_symbol()):
+                yield self.night()
+            book = self._book_file() if coverage.extent == Extent.LEVELS else None
+            yield from self._file_batches(self.instrument_of(symbol), book)
         self.add_tick_notes()
 
-    def _fits(self, book: BookFile, instrument: int) -> Generator[np.ndarray, None, bool]:
+    def times_ns(self) -> Iterator[np.ndarray]:
+        return (rows["time_ns"] for rows in self._messages(0))
+
+    def _file_coverage(self) -> Generator[np.ndarray, None, Coverage]:
+        """The coverage of the current file. It has exact levels if its order book file is usable."""
+        if (book := self._book_file()) and (self.options.order_book or (yield from self._fits(book))):
+            return Coverage(Extent.LEVELS, book.levels)
+        levels = LEVELS_IN_NAME.search(self.file_names[0])
+        return Coverage(Extent.CHANGES, int(levels[1]) if levels else 0)
+
+    def _file_batches(self, instrument: int, book: BookFile | None) -> Generator[np.ndarray]:
+        if book is None:
+            yield from (self.numbered(self.in_ticks(rows)) for rows in self._messages(instrument))
+            self.notes += self.new_notes([WITHOUT_BOOK_FILE])
+            return
+        for rows, depth in book.pair(self._messages(instrument)):
+            if self.options.order_book:  # it has had no pass of its own
+                self.coverage = Coverage(Extent.LEVELS, book.levels)
+            self.depth = self._depth_in_ticks(depth, rows["message"])
+            yield self.numbered(self.in_ticks(rows))
+        if not self.has_several_files:
+            self.notes.append(f"the book follows {book.path.name}, to level {book.levels}")
+        self.notes += self.new_notes(book.notes)
+
+    def _fits(self, book: BookFile) -> Generator[np.ndarray, None, bool]:
         """Check, in a pass of its own, an order book file that the user has not named. Warn if it is unusable."""
         self.passes = 2
         try:
-            with closing(self._messages(instrument)) as messages:
+            with closing(self._messages(0)) as messages:
                 for _ in book.pair(messages):
                     yield np.zeros(0, MARKET_ROW)
         except (ConfigError, OSError) as error:  # an error in the messages recurs in the second pass
@@ -74,6 +101,8 @@ class LobsterFeed(StockFeed):
             return None if self.options.no_order_book else find_book_file(self.path, self.file_names[0])
         if self.options.no_order_book:
             raise ConfigError("--order-book and --no-order-book exclude each other: pass one of them")
+        if self.has_several_files:
+            raise ConfigError("--order-book fits only one message file: omit it, and each finds its own beside it")
         return BookFile(self.options.order_book)
 
     def _messages(self, instrument: int) -> Generator[np.ndarray]:

@@ -4,7 +4,7 @@ A row has the ask price, ask size, bid price and bid size of each level. An unoc
 """
 
 import re
-from collections.abc import Generator, Iterable, Iterator
+from collections.abc import Generator, Iterable, Iterator, Sequence
 from contextlib import closing
 from pathlib import Path
 
@@ -128,6 +128,13 @@ def find_book_file(path: Path, name: str) -> BookFile | None:
                 return BookFile(path, members[0].lower())
     files = sorted(file for file in path.parent.glob("*") if _stem(file.name) in stems and file.is_file())
     return BookFile(files[0]) if files else None
+
+
+def without_book_files(paths: Sequence[Path]) -> list[Path]:
+    """The files that are not the order book file of another, which a shell pattern may match too."""
+    names = ((path.parent, _stem(path.name)) for path in paths)
+    books = {(folder, MESSAGE.sub("orderbook", stem)) for folder, stem in names if MESSAGE.search(stem)}
+    return [path for path in paths if (path.parent, _stem(path.name)) not in books]
 
 
 def _stem(name: str) -> str:

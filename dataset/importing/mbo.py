@@ -1,7 +1,7 @@
 """Databento's market by order (MBO) records as a feed, whatever their encoding."""
 
 from abc import abstractmethod
-from collections.abc import Generator, Iterator
+from collections.abc import Callable, Generator, Iterator, Mapping
 from decimal import Decimal
 from pathlib import Path
 
@@ -34,16 +34,18 @@ UNDEFINED_PRICE = 2**63 - 1
 TOP_OF_BOOK, SNAPSHOT, PRICE_LEVEL, BAD_RECEIVE_TIME, MAYBE_BAD_BOOK = 1 << 6, 1 << 5, 1 << 4, 1 << 3, 1 << 2
 DAY_NS = 86_400 * 10**9
 
-HALT, RESUME = b"hr"
+HALT, PRE_OPEN, OPEN, CLOSE = b"hpoc"
 """Our own action codes, with which a status record is passed on as an MBO record."""
 NO_ACTION = ord("N")
 ACTIONS, SIDES = np.zeros((2, 256), np.uint8)
 ACTIONS[list(b"ACMRTF")] = Action.ADD, Action.REDUCE, Action.MODIFY, Action.CLEAR, Action.TRADE, Action.FILL
-ACTIONS[[HALT, RESUME]] = Action.HALT, Action.RESUME
+ACTIONS[[HALT, PRE_OPEN, OPEN, CLOSE]] = Action.HALT, Action.PRE_OPEN, Action.OPEN, Action.CLOSE
 SIDES[list(b"BA")] = BUY, SELL
 
 Book = tuple[str, int]
 """A symbol and a publisher. A dataset can have several venues, each with a book of its own."""
+Batch = tuple[np.ndarray, np.ndarray, np.ndarray]
+"""Records, their message numbers, and their instrument ids, which are 0 for unwanted books."""
 
 
 def mbo_type(record_bytes: int = MBO_BYTES) -> np.dtype:
@@ -63,6 +65,8 @@ class MboFeed(Feed):
         super().__init__(path, options)
         self.defined_ticks: dict[Book, int] = {}
         """The tick of each book that the file defines."""
+        self.merge: Callable[[Iterator[Batch], Mapping[Book, int]], Iterator[Batch]] | None = None
+        """Adds the records of status files, given the instrument id of each book."""
         self._is_whole: dict[Book, bool] = {}
         """True for each book that begins with a clear or a snapshot, and has no gap."""
 
@@ -74,11 +78,27 @@ class MboFeed(Feed):
     def symbol_of(self, instrument_id: int, day: int) -> str:
         """The symbol of an instrument id in the records just yielded. `day` counts days since 1970."""
 
+    @property
+    def has_several_files(self) -> bool:
+        return super().has_several_files or self.merge is not None
+
+    def times_ns(self) -> Iterator[np.ndarray]:
+        """The receive times, by which Databento cuts its files. Without them, a snapshot has its orders' old times."""
+        latest_ns, is_empty = np.zeros(0, np.int64), True
+        for records, _ in self.records():
+            times_ns = records["ts_recv"].astype(np.int64)
+            is_reliable = (records["flags"] & SNAPSHOT == 0) | (records["ts_recv"] != records["ts_event"])
+            latest_ns, is_empty = np.append(latest_ns, times_ns).max(keepdims=True), is_empty and not is_reliable.any()
+            yield times_ns[is_reliable]
+        if is_empty:
+            yield latest_ns
+
     def batches(self) -> Generator[np.ndarray]:
         grids: dict[Book, PriceGrid] = {}
-        for records, _ in self.records():
-            self._measure(records, grids)
-            yield np.zeros(0, MARKET_ROW)
+        for _ in self.each_file():
+            for records, _ in self.records():
+                self._measure(records, grids)
+                yield np.zeros(0, MARKET_ROW)
         self.check_symbols({symbol for symbol, _ in grids})
         ids, ticks = {}, [1]
         for book, grid in grids.items():
@@ -88,14 +108,20 @@ class MboFeed(Feed):
                 ticks.append(int(tick_size.scaleb(PRICE_DECIMALS)))
         if all(self._is_whole.get(book, True) for book in ids):
             self.coverage = Coverage(Extent.WHOLE)
-        for records, numbers in self.records():
-            books, indices = self._books(records)
-            instruments = np.array([ids.get(book, 0) for book in books], np.uint32)[indices]
+        batches = self._numbered_records(ids)
+        for records, numbers, instruments in self.merge(batches, ids) if self.merge else batches:
             yield self._rows(records, numbers, instruments, np.array(ticks)[instruments])
+
+    def _numbered_records(self, ids: Mapping[Book, int]) -> Iterator[Batch]:
+        for path in self.each_file():
+            for records, numbers in self.records():
+                books, indices = self.books(records)
+                instruments = np.array([ids.get(book, 0) for book in books], np.uint32)[indices]
+                yield records, numbers + self.first_number(path), instruments
 
     def _measure(self, records: np.ndarray, grids: dict[Book, PriceGrid]) -> None:
         """Add the records' prices to the grids of their books, and note how each book begins."""
-        books, indices = self._books(records)
+        books, indices = self.books(records)
         changes = np.flatnonzero(np.isin(records["action"], list(b"ACMR")))
         for first in np.sort(changes[np.unique(indices[changes], return_index=True)[1]]).tolist():
             is_start = records["action"][first] == ord("R") or records["flags"][first] & SNAPSHOT
@@ -112,7 +138,7 @@ class MboFeed(Feed):
             for index, price in zip((pairs % len(books)).tolist(), prices[pairs // len(books)].tolist(), strict=True):
                 add(found[index], price)
 
-    def _books(self, records: np.ndarray) -> tuple[list[Book], np.ndarray]:
+    def books(self, records: np.ndarray) -> tuple[list[Book], np.ndarray]:
         """The distinct books, and each record's index into them. Instrument ids may change from day to day."""
         days = np.minimum(records["ts_recv"] // DAY_NS, 0xFFFF)
         keys = days << 48 | records["publisher_id"].astype(np.uint64) << 32 | records["instrument_id"]
@@ -131,8 +157,8 @@ class MboFeed(Feed):
         rows["message"], rows["instrument"], rows["order"] = numbers, instruments, records["order_id"]
         rows["action"], rows["side"] = ACTIONS[records["action"]], SIDES[records["side"]]
         if (is_unknown := (rows["action"] == 0) & (records["action"] != NO_ACTION)).any():
-            number, action = numbers[is_unknown][0], chr(records["action"][is_unknown][0])
-            raise ConfigError(f"{self.path}: record {number:,} has the unknown action {action!a}")
+            (path, number), action = self.locate(numbers[is_unknown][0]), chr(records["action"][is_unknown][0])
+            raise ConfigError(f"{path}: record {number:,} has the unknown action {action!a}")
         # The `ts_event` of a snapshot's order is that of its last change, which may be days ago.
         event_ns = records["ts_event"].astype(np.int64)
         rows["time_ns"] = np.where(

@@ -35,6 +35,7 @@ CONTENTS = {
 SKIPPED = {
     "other_symbols": "messages of other symbols",
     "level_records": "records of the schemas of price levels",
+    "other_days": "status records of other days",
     "comments": "titles, comments and repeated headers",
 }
 """The lines that are only counted."""
@@ -43,7 +44,7 @@ WARNINGS = {
     Finding.BROKEN_TRADE: "{:,} of the busts name no recent trade, and are left out; try --symbol",
 }
 VOLUME_CAUSES = Finding.ROUNDED_QUANTITY, Finding.UNCONFIRMED_TRADE, Finding.OUT_OF_RANGE
-DERIVED = [Action.DELETE_REST, Action.EXPIRE]
+DERIVED = [Action.DELETE_REST, Action.EXPIRE, Action.NIGHT]
 """The actions that have no message of their own."""
 EXECUTIONS = [finding for finding in Finding if finding <= Finding.EXECUTION_OF_UNKNOWN_ORDER]
 
@@ -100,8 +101,10 @@ class ImportReport:
     def _describe(self, row: np.void) -> dict[str, Any]:
         terms = self._feed.instruments[row["instrument"] - 1] if row["instrument"] else None
         price, quantity = int(row["price"]) + Decimal(int(row["price_offset"])) / OFFSETS_PER_TICK, int(row["quantity"])
+        path, message = self._feed.locate(row["message"])
         return {
-            "message": int(row["message"]) or None,
+            **({"file": str(path)} if self._feed.has_several_files else {}),
+            "message": message or None,
             "time_ns": int(row["time_ns"]),
             "symbol": terms and terms.symbol,
             "order": str(row["order"]),

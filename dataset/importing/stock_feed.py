@@ -1,12 +1,13 @@
 """The base class of Nasdaq's formats, whose prices have four decimals."""
 
+from datetime import date
 from decimal import Decimal
 from pathlib import Path
 
 import numpy as np
 
 from seriatim.dataset.importing.feed import Feed, ImportOptions, midnight_ns
-from seriatim.dataset.importing.rows import OFFSETS_PER_TICK, SELL, Action
+from seriatim.dataset.importing.rows import MARKET_ROW, OFFSETS_PER_TICK, SELL, Action
 from seriatim.dataset.importing.ticks import set_prices
 from seriatim.dataset.times import parse_zone
 from seriatim.errors import ConfigError
@@ -27,6 +28,26 @@ class StockFeed(Feed):
             raise ConfigError(f"--tick-size must be a multiple of {PRICE_UNIT}, the unit of the prices in {path}")
         self._tick = int(self.tick_size / PRICE_UNIT)
         self._has_whole_cents, self._rounds_trades, self._omits_bids = True, False, False
+        self._ids: dict[str, int] = {}
+        self._session: tuple[date, str] | None = None
+        self._last_ns = 0
+
+    def instrument_of(self, symbol: str) -> int:
+        """The id of a stock, which is the same in every file."""
+        if symbol not in self._ids:
+            self._ids[symbol] = self.add_instrument(symbol, self.tick_size)
+        return self._ids[symbol]
+
+    def begins_day(self, symbol: str = "") -> bool:
+        """Note the start of a file, which may be that of one symbol. True unless it continues the previous file."""
+        previous, self._session = self._session, (self.day(), symbol)
+        return previous != self._session
+
+    def night(self) -> np.ndarray:
+        """The row that ends the day of the rows so far, if there are any, just after the last of them."""
+        rows = np.zeros(int(self._last_ns > 0), MARKET_ROW)
+        rows["action"], rows["time_ns"] = Action.NIGHT, self._last_ns + 1
+        return self.numbered(rows)
 
     def new_york_midnight_ns(self) -> int:
         """The midnight from which the timestamps count."""
@@ -50,7 +71,8 @@ class StockFeed(Feed):
         return np.where(is_between, 0, prices // self._tick)
 
     def in_ticks(self, rows: np.ndarray) -> np.ndarray:
-        """Convert the prices of rows in place."""
+        """Convert the prices of the next rows in place."""
+        self._last_ns = int(rows["time_ns"].max(initial=self._last_ns))
         if self._tick > 1 or self._has_whole_cents:
             is_order = (rows["action"] == Action.ADD) | (rows["action"] == Action.REPLACE)
             ticks = self.order_ticks(rows["price"][is_order], rows["message"][is_order], rows["side"][is_order])

@@ -61,9 +61,15 @@ def _columns(_context: click.Context, _parameter: click.Parameter, pairs: tuple[
     return {field: name for field, _, name in (pair.partition("=") for pair in pairs)}
 
 
+def _journal(_context: click.Context, _parameter: click.Parameter, folder: Path) -> Path:
+    if folder.exists() and not folder.is_dir():
+        raise click.BadParameter(f"'{folder}' is a file: end the command with a new directory for the journal.")
+    return folder
+
+
 @click.command("import", short_help="Create a journal from an exchange's market data.")
-@click.argument("file", type=FILE)
-@click.argument("folder", metavar="JOURNAL", type=NonEmptyPath(file_okay=False))
+@click.argument("files", metavar="FILE...", nargs=-1, required=True, type=FILE)
+@click.argument("folder", metavar="JOURNAL", type=NonEmptyPath(), callback=_journal, is_eager=True)
 @option("--format", type=click.Choice(FORMATS), help="Format of FILE. [default: detected from its content]")
 @option(
     "--symbol",
@@ -113,7 +119,7 @@ def _columns(_context: click.Context, _parameter: click.Parameter, pairs: tuple[
 )
 @json_option
 def import_command(
-    file: Path, folder: Path, day: datetime | None, findings: Path | None, as_json: bool, **settings: Any
+    files: tuple[Path, ...], folder: Path, day: datetime | None, findings: Path | None, as_json: bool, **settings: Any
 ) -> None:
     """Create a journal in the new directory JOURNAL from the market data in FILE, with its original times.
 
@@ -121,10 +127,14 @@ def import_command(
     events with named columns. It may be compressed. The report shows where our matching differs from the exchange's,
     and what was left out. If the import fails or is interrupted, no journal is created.
 
+    Several files, in any order, make one journal. They must have one format, and must not overlap in time. Databento's
+    status files may be among them, and give the trading hours.
+
     \b
     Examples:
       seriatim journal import AAPL_2012-06-21_message_50.csv.gz aapl
       seriatim journal import 01302019.NASDAQ_ITCH50.gz day --symbol MSFT
+      seriatim journal import *.mbo.dbn.zst *.status.dbn.zst march
       seriatim journal import orders.csv.gz btc --trades trades.csv --json
     """
     from seriatim.dataset.importing.feed import ImportOptions  # noqa: PLC0415 - loads NumPy and the engine
@@ -134,11 +144,11 @@ def import_command(
     if findings is not None and findings.resolve().is_relative_to(folder.resolve()):
         raise click.UsageError("--findings must be outside JOURNAL")
     with _json_lines(findings) as write, progress("importing", 1) as advance_to:
-        report = import_file(file, folder, options, on_progress=advance_to, on_finding=write)
+        report = import_file(files, folder, options, on_progress=advance_to, on_finding=write)
     if as_json:
         print(json.dumps(report))
     else:
-        _print_report(file, report)
+        _print_report(files, report)
 
 
 @contextmanager
@@ -165,7 +175,7 @@ def _json_lines(path: Path | None) -> Iterator[Any]:
             raise
 
 
-def _print_report(file: Path, report: dict[str, Any]) -> None:
+def _print_report(files: tuple[Path, ...], report: dict[str, Any]) -> None:
     contents = {label: report[name] for name, label in CONTENTS.items() if report[name]}
     if report["executions"]:
         contents["executions that our matching reproduces"] = report["executions_reproduced"]
@@ -174,7 +184,8 @@ def _print_report(file: Path, report: dict[str, Any]) -> None:
         contents["trades that our matching reproduces"] = trades["reproduced"]
     if (volume := report["volume"])["file"] is not None:
         contents["volume"] = volume["file"]
-    _print_counts(f"{file.name} ({report['format']})", contents)
+    title = files[0].name if len(files) == 1 else f"{len(files):,} files"
+    _print_counts(f"{title} ({report['format']})", contents)
     for title, findings in (
         ("Where our matching differs", report["differences"].values()),
         ("Reported, not matched", [each for each in report["left_out"].values() if "reported" in each]),
@@ -183,8 +194,8 @@ def _print_report(file: Path, report: dict[str, Any]) -> None:
         if findings:
             table = plain_table(title, "count", "first message")
             for finding in findings:
-                first = next((example["message"] for example in finding.get("examples", ())), None)
-                table.add_row(finding["description"], f"{finding['count']:,}", f"{first:,}" if first else "")
+                first = next(map(_location, finding.get("examples", ())), "")
+                table.add_row(finding["description"], f"{finding['count']:,}", first)
             console.print(table)
     counts = {name.replace("_", " "): report[name] for name in ("commands", "trades", "live_orders", "snapshots")}
     counts |= {"volume": volume["journal"], "matched volume": volume["matched"], "reported volume": volume["reported"]}
@@ -196,6 +207,11 @@ def _print_report(file: Path, report: dict[str, Any]) -> None:
         print_line(f"Note: {note}")
     for warning in report["warnings"]:
         print_line(f"Warning: {warning}")
+
+
+def _location(example: dict[str, Any]) -> str:
+    number = f"{example['message']:,}" if example["message"] else ""
+    return f"{Path(example['file']).name}: {number}" if "file" in example else number
 
 
 def _print_counts(title: str, counts: dict[str, int | float]) -> None:
