@@ -40,7 +40,7 @@ AUCTIONS = {
     "rejected in a halt",
     "uncross",
 }
-REPLACES = {"crossing replace", "replace with other fills than recorded"}
+REPLACES = {"crossing replace", "remainder of a replace", "replace with other fills than recorded"}
 GENERATED_CASES = {
     "itch": CONTINUOUS | AUCTIONS | REPLACES | {"trade without a side"},
     "nasdaq-dbn": CONTINUOUS | AUCTIONS | {"trade without a side", "behind an older order"},

@@ -10,6 +10,8 @@ from tests.dataset.queue_model.recording import Arrival, Auction, End, Move, Pha
 from tests.dataset.queue_model.source_files import BUY, SELL
 from tests.dataset.queue_model.steps import Aggressor, Step, is_in_priority
 
+Remainder = Arrival | Move | None
+
 
 class Fill(NamedTuple):
     time_ns: int
@@ -24,7 +26,10 @@ class Queues:
         self.tick, self.book = tick, Book()
         self.recorded: dict[int, Order] = {}
         self.program: dict[int, Order] = {}
-        self.phase, self.last_price, self.time_ns = "continuous", None, 0
+        self.phase, self.time_ns = "continuous", 0
+        self.last_price: int | None = None
+        """The price of the last trade in this book, on a tick."""
+        self.recorded_last_price: int | None = None
         self.fills: list[Fill] = []
         self.cases: Counter[str] = Counter()
         """How often each rule filled the program, or each exception to a rule applied."""
@@ -88,59 +93,85 @@ class Queues:
             order.price, order.quantity = move.price, quantity
             self.enter(order, "crossing replace")
 
-    def play_trades(self, trades: list[Trade], remainder: Arrival | None) -> None:
-        first = trades[0]
+    def note_recorded_price(self, price: int) -> int:
+        """Return a recorded trade's price as a last price: between ticks, the tick nearer to the previous one."""
+        below = price - price % self.tick
+        ticks, previous = [below] if below == price else [below + self.tick, below], self.recorded_last_price or price
+        self.recorded_last_price = min(ticks, key=lambda tick: abs(tick - previous))
+        return self.recorded_last_price
+
+    def play_trades(self, trades: list[Trade], remainder: Remainder) -> None:
+        first, last_prices = trades[0], {trade.price: self.note_recorded_price(trade.price) for trade in trades}
         if self.phase != "continuous":
             self.cases["trade while suspended"] += 1
             for trade in trades:
-                self.fill_party(trade, trade.quantity)
+                self.fill_party(trade, trade.quantity, last_prices[trade.price])
             if remainder:
                 self.play(remainder)
         elif is_in_priority(first):
-            self.sweep(first.side, trades, remainder)
+            self.sweep(first.side, trades, remainder, last_prices)
         else:
+            fills = len(self.fills)
             for side in [first.side] if first.side else [SELL, BUY]:
                 if -side in first.passed_over:
-                    self.pass_over(side, first)
+                    self.fill_party(first, self.pass_over(side, first), last_prices[first.price])
                 else:
-                    self.sweep(side, trades, None)
+                    self.sweep(side, trades, None, last_prices)
+                if len(self.fills) > fills:
+                    break
         for trade in trades:
             if trade.ends_order:
                 self.cases["displaced order ends"] += self.recorded[trade.order].quantity > 0
                 self.book.remove(self.recorded[trade.order])
-        self.last_price = trades[-1].price
 
-    def fill_party(self, trade: Trade, lots: int) -> None:
+    def fill_party(self, trade: Trade, lots: int, last_price: int) -> None:
+        """Give lots of a trade to its recorded party."""
+        if lots:
+            self.last_price = last_price
         if trade.order is not None:
             self.book.fill(self.recorded[trade.order], lots)
 
-    def sweep(self, side: int, trades: list[Trade], remainder: Arrival | None) -> None:
+    def sweep(self, side: int, trades: list[Trade], remainder: Remainder, last_prices: dict[int, int]) -> None:
         """Match an aggressor with the book, in which the unseen lots that it traded with stand for this one step."""
         unseen = [Order(0, -side, it.price, it.quantity, rank=it.rank) for it in trades if it.order is None]
         for order in unseen:
             self.book.add(order)
-        lots = sum(trade.quantity for trade in trades) + (remainder.quantity if remainder else 0)
+        lots = lots_after_unseen = sum(trade.quantity for trade in trades) + (remainder.quantity if remainder else 0)
         queue, rule = self.book.within(-side, (remainder or trades[-1]).price), sweep_rule(trades, remainder)
         for order in queue:
             if order.rank == Rank.OLDER_THAN_FILE:
                 self.cases["behind an older order"] += any(it.is_program and it.price == order.price for it in queue)
-            lots -= self.fill(order, lots, order.price, rule)
+            if lots:
+                lots -= self.fill(order, lots, order.price, rule)
+                self.last_price = last_prices.get(order.price, order.price)
+            if order in unseen:
+                lots_after_unseen = lots
         for order in unseen:
             self.book.remove(order)
         if remainder:
-            rests = min(lots, remainder.quantity)
-            order = Order(remainder.order, side, remainder.price, rests, filled=remainder.quantity - rests)
-            self.recorded[remainder.order] = order
-            if rests:
-                self.book.add(order)
+            self.rest(remainder, min(lots_after_unseen, remainder.quantity), min(lots, remainder.quantity))
 
-    def pass_over(self, side: int, trade: Trade) -> None:
+    def rest(self, remainder: Arrival | Move, arrived: int, left: int) -> None:
+        """Add what is `left` of a remainder. Only the lots that `arrived` after all unseen ones count as its fills."""
+        order = Order(remainder.order, remainder.side, remainder.price, left, filled=arrived - left)
+        if isinstance(remainder, Move):
+            self.cases["remainder of a replace"] += 1
+            order.filled += self.recorded[remainder.order].filled
+            self.book.remove(self.recorded[remainder.order])
+        self.recorded[remainder.order] = order
+        if left:
+            self.book.add(order)
+
+    def pass_over(self, side: int, trade: Trade) -> int:
+        """Fill the program's orders that are ahead of all recorded ones, and return the lots that are left."""
         lots, queue = trade.quantity, self.book.within(-side, trade.price)
         ahead = list(takewhile(lambda order: order.is_program, queue))
         self.cases["passed over, behind a recorded order"] += any(order.is_program for order in queue[len(ahead) :])
         for order in ahead:
-            lots -= self.fill(order, lots, order.price, "passed over, ahead of all")
-        self.fill_party(trade, lots)
+            if lots:
+                lots -= self.fill(order, lots, order.price, "passed over, ahead of all")
+                self.last_price = order.price
+        return lots
 
     def auction(self, auction: Auction) -> None:
         for side in (BUY, SELL):
@@ -148,7 +179,7 @@ class Queues:
         for execution in auction.executions:
             if execution.ends_order:
                 self.book.remove(self.recorded[execution.order])
-        self.last_price = auction.price
+        self.last_price = self.note_recorded_price(auction.price)
 
     def allocate(self, auction: Auction, side: int) -> None:
         """Hand out an auction's volume on one side."""
@@ -195,7 +226,7 @@ class Queues:
         self.last_price = price
 
 
-def sweep_rule(trades: list[Trade], remainder: Arrival | None) -> str:
+def sweep_rule(trades: list[Trade], remainder: Remainder) -> str:
     """Name an aggressor by its rarest feature."""
     features = {
         "trade without a side": not trades[0].side,

@@ -66,6 +66,10 @@ class Trade:
     """The sides on which an order that should have been served first is still there."""
 
 
+class UnpricedTrade:
+    """An ITCH execution of an order older than the file, whose price is unknown. It fills nothing."""
+
+
 @dataclass
 class Execution:
     """A displayed order's part in an auction."""
@@ -88,7 +92,7 @@ class Auction:
     breaks_time_priority: set[int] = field(default_factory=set)
 
 
-Event = Arrival | Reduction | Move | End | Phase | Trade | Auction
+Event = Arrival | Reduction | Move | End | Phase | Trade | UnpricedTrade | Auction
 
 
 class Recording:
@@ -189,8 +193,11 @@ class Recording:
                 self.unseen_prices[row.new_order] = row.price
         elif row.kind in ("delete", "reduce"):
             yield from self.reduce(order, order.quantity if row.kind == "delete" else row.quantity)
-        elif row.kind == "modify" and row.price == order.price and row.quantity <= order.quantity:
-            if row.quantity < order.quantity:
+        elif row.price == order.price and row.quantity <= order.quantity:
+            if row.kind == "replace":  # It loses priority all the same, so it counts as a cancel and a new order.
+                yield from self.reduce(order, order.quantity)
+                yield from self.add(row.new_order, order.side, row.price, row.quantity)
+            elif row.quantity < order.quantity:
                 yield from self.reduce(order, order.quantity - row.quantity)
         else:
             yield from self.prepare_for(order.side, row.price)
@@ -228,6 +235,7 @@ class Recording:
                 trade = Trade(side, price, lots, Rank.OLDER_THAN_FILE)
                 ahead = [order for order in self.reached_by(price) if order.price != price]
             else:
+                yield UnpricedTrade()
                 return
             trades.append((trade, ahead))
             hidden -= trade.quantity

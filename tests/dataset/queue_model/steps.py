@@ -3,14 +3,14 @@
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
-from tests.dataset.queue_model.recording import Arrival, Auction, Event, Phase, Recording, Trade
+from tests.dataset.queue_model.recording import Arrival, End, Event, Move, Recording, Reduction, Trade
 from tests.dataset.queue_model.source_files import NO_SIDE, Row
 
 
 @dataclass
 class Aggressor:
     trades: list[Trade]
-    remainder: Arrival | None = None
+    remainder: Arrival | Move | None = None
 
 
 Step = Event | Aggressor
@@ -44,7 +44,7 @@ def group(events: list[Event]) -> Iterator[Step]:
             event = events.pop(0)
             if isinstance(event, Trade):
                 aggressor.trades.append(event)
-            elif isinstance(event, Arrival) and event.side == first.side:
+            elif isinstance(event, Arrival | Move) and event.side == first.side:
                 aggressor.remainder = event
             else:
                 others.append(event)
@@ -57,10 +57,13 @@ def group(events: list[Event]) -> Iterator[Step]:
 
 def ends_before(aggressor: Aggressor, event: Event) -> bool:
     last = aggressor.trades[-1]
-    if isinstance(event, Phase | Auction):
-        return True
     if isinstance(event, Trade):
         return event.side != last.side or not is_in_priority(event) or last.side * (event.price - last.price) < 0
-    if isinstance(event, Arrival):
-        return event.side == last.side and last.side * (event.price - last.price) < 0
-    return any(event.order == trade.order for trade in aggressor.trades)
+    if isinstance(event, Arrival | Move):
+        reaches_last_price = event.side * (event.price - last.price) >= 0
+        if event.side == last.side:
+            return not reaches_last_price
+        return reaches_last_price or isinstance(event, Move)
+    if isinstance(event, Reduction | End):
+        return any(event.order == trade.order for trade in aggressor.trades)
+    return True
