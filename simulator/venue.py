@@ -215,7 +215,8 @@ class SimulatedVenue(FailoverVenue):
     def run_async(self, program: Coroutine[Any, Any, T]) -> T:
         """Like `asyncio.run`, in virtual time. The program's clients, receivers and followers reach this venue.
 
-        It also raises the error of a task that nobody has awaited. Threads and real sockets raise NotSimulated.
+        It also raises the error of a task that nobody has awaited. Executors run in virtual time; other threads and
+        real sockets raise NotSimulated.
         """
         if not self._timing.is_production:
             raise ConfigError(

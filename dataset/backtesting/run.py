@@ -30,7 +30,10 @@ ORDER_LATENCY_MAX_S = 2
 MARKET_DATA_LATENCY_MAX_S = 3_600
 CLEANUP_S = 60
 """Recorded time that the program has to end after it was cancelled."""
-STILL_RUNNING = f"the program is still running {CLEANUP_S} s after the end of the recording: let CancelledError end it"
+STILL_RUNNING = (
+    f"the program is still running {CLEANUP_S} s after the end of the recording: let CancelledError end it, and stop "
+    "any thread that it waits for"
+)
 
 
 def backtest(
@@ -129,7 +132,7 @@ class _ProgramRun:
 
     def run(self, program: Program) -> None:
         with closing(self._loop):
-            self._loop.run(self._supervise(program))
+            self._loop.run(self._supervise(program), waits=False)
 
     async def _supervise(self, program: Program) -> None:
         coroutine = program() if callable(program) else program
@@ -147,6 +150,9 @@ class _ProgramRun:
             if task.cancelled():
                 return
         task.result()
+        if self._loop.has_threads:  # as after `asyncio.run`, they continue without the tasks
+            await self._loop.cancel_tasks()
+            await self._loop.join_threads(self._end_ns)
 
     def _on_alarm(self) -> None:
         """Serve the venue. After the end, also interrupt a blocking call, in which no timer can cancel the task."""

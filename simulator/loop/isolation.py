@@ -1,27 +1,35 @@
 """Separates a program in virtual time from the real clocks, threads, processes and network."""
 
-import random
+import os
 import site
+import socket
+import stat
 import sys
-import uuid
+from asyncio import run_coroutine_threadsafe
+from asyncio.selector_events import BaseSelectorEventLoop
 from collections.abc import Generator
 from contextlib import contextmanager
-from functools import cache
+from functools import cache, wraps
+from multiprocessing.pool import Pool
+from multiprocessing.process import BaseProcess
+from threading import Thread
 from traceback import walk_stack
 from typing import Any
 
-import numpy as np
+import uvloop
 
-from seriatim._common.virtual import VIRTUAL, not_simulated
+from seriatim._common.virtual import LIBRARY_THREADS, VIRTUAL, not_simulated, require_real_time
 from seriatim._core import simulator as core
 
-THREAD = "use a thread", "call the function directly, or in a task"
+EXECUTOR = "use asyncio.to_thread, a ThreadPoolExecutor or a ProcessPoolExecutor"
+THREAD = "start a thread of its own", EXECUTOR
 PROCESS = "start a process", "do that before the program starts"
-NETWORK = "use the real network", "do that before the program starts, or give the program a substitute"
+NETWORK = "use the real network", "load the data before the program starts, or give the program a substitute"
+OTHER_LOOP = "use another event loop", "await the coroutine on the program's own loop"
 VENUE = "reach a real venue", "use AsyncClient, AsyncReceiver, follow_async or subscribe_async"
 REFUSED = {
     **dict.fromkeys(["_thread.start_new_thread", "_thread.start_joinable_thread"], THREAD),
-    **dict.fromkeys(["subprocess.Popen", "os.system", "os.fork", "os.forkpty", "os.posix_spawn"], PROCESS),
+    **dict.fromkeys(["subprocess.Popen", "os.system", "os.fork", "os.forkpty", "os.posix_spawn", "os.exec"], PROCESS),
     **dict.fromkeys(["socket.connect", "socket.bind", "socket.sendto", "socket.getaddrinfo"], NETWORK),
     **dict.fromkeys(["socket.gethostbyname", "socket.gethostbyaddr", "socket.getnameinfo", "socket.sendmsg"], NETWORK),
     "seriatim.aeron.connect": VENUE,
@@ -32,29 +40,13 @@ REFUSED = {
 @contextmanager
 def switched_to(venue: object | None, clock: object | None) -> Generator[None]:
     """Put this thread into virtual time, or with None into real time."""
-    _add_audit_hook()
+    _add_guards()
     outer_clock, outer_venue, VIRTUAL.venue = core.set_clock(clock), VIRTUAL.venue, venue
     try:
         yield
     finally:
         VIRTUAL.venue = outer_venue
         core.set_clock(outer_clock)
-
-
-@contextmanager
-def seeded(seed: int) -> Generator[None]:
-    """Seed the global generators of `random`, NumPy and `uuid7`, and restore them afterwards."""
-    states = random.getstate(), np.random.get_state()
-    last_uuid = {name: vars(uuid)[name] for name in ("_last_timestamp_v7", "_last_counter_v7") if name in vars(uuid)}
-    uuid.__dict__.update(dict.fromkeys(last_uuid, 0))
-    random.seed(seed)
-    np.random.seed(seed)
-    try:
-        yield
-    finally:
-        uuid.__dict__.update(last_uuid)
-        random.setstate(states[0])
-        np.random.set_state(states[1])
 
 
 def refuse_other_clocks() -> None:
@@ -64,21 +56,66 @@ def refuse_other_clocks() -> None:
         raise not_simulated("run under time-machine or freezegun", "remove that: the program has the venue's clock")
 
 
+def refuse_method(kind: type, name: str, what: str, advice: str, *, caller: Any = None) -> None:
+    """Make a method that has no audit event raise NotSimulated in virtual time; with a `caller`, only in that."""
+    real = getattr(kind, name)
+
+    @wraps(real)
+    def method(*args: Any, **kwargs: Any) -> Any:
+        if caller is None or sys._getframe(1).f_code is caller.__code__:
+            require_real_time(what, advice)
+        return real(*args, **kwargs)
+
+    setattr(kind, name, method)
+
+
+def refuse_tcp(descriptor: Any) -> None:
+    """Raise NotSimulated for a TCP connection, which is older than the program and may lead to a gateway."""
+    try:
+        if not stat.S_ISSOCK(os.fstat(descriptor).st_mode):
+            return
+    except (OSError, TypeError):  # the real call reports that
+        return
+    was_blocking = os.get_blocking(descriptor)
+    connection = socket.socket(fileno=descriptor)
+    connection.detach()
+    os.set_blocking(descriptor, was_blocking)  # a default timeout has changed that
+    if connection.family in (socket.AF_INET, socket.AF_INET6) and connection.type == socket.SOCK_STREAM:
+        raise not_simulated("send on a real connection", "give the program a substitute")
+
+
 @cache
-def _add_audit_hook() -> None:
+def _add_guards() -> None:
     sys.addaudithook(_audit)
+    refuse_method(BaseProcess, "start", *PROCESS)
+    refuse_method(Pool, "_check_running", "use a pool of `multiprocessing`", EXECUTOR)
+    for loop in BaseSelectorEventLoop, uvloop.Loop:
+        refuse_method(loop, "run_forever", *OTHER_LOOP)
+        refuse_method(loop, "call_soon_threadsafe", *OTHER_LOOP, caller=run_coroutine_threadsafe)
 
 
-def _audit(event: str, _: tuple[Any, ...]) -> None:
-    if event in REFUSED and VIRTUAL.venue is not None and (REFUSED[event] is VENUE or not _is_importing_library()):
-        raise not_simulated(*REFUSED[event])
+def _audit(event: str, arguments: tuple[Any, ...]) -> None:
+    if event in REFUSED and VIRTUAL.venue is not None:
+        if REFUSED[event] is VENUE or not is_importing_library():
+            raise not_simulated(*REFUSED[event])
+        if REFUSED[event] is THREAD and isinstance(thread := getattr(arguments[0], "__self__", None), Thread):
+            LIBRARY_THREADS.add(thread)
 
 
-def _is_importing_library() -> bool:
-    """True while the program imports an installed library, many of which probe the system."""
+def is_importing_library() -> bool:
+    """True while the program imports an installed library, many of which probe the system. The program's own package
+    is no library, even if it is installed.
+    """
+    installed = *site.getsitepackages(), site.getusersitepackages()
+    imported = program = None
     for frame, _ in walk_stack(sys._getframe()):
-        if frame.f_globals.get("__name__") == "asyncio.events":
+        if (name := frame.f_globals.get("__name__") or "") in ("asyncio.events", "seriatim.simulator.loop.executors"):
             break
-        if frame.f_code.co_name == "<module>":
-            return frame.f_code.co_filename.startswith((*site.getsitepackages(), site.getusersitepackages()))
-    return False
+        package = name.partition(".")[0]
+        if imported is None and frame.f_code.co_name == "<module>":
+            if not (package in sys.stdlib_module_names or frame.f_code.co_filename.startswith(installed)):
+                return False
+            imported = package
+        if package != "seriatim" and package not in sys.stdlib_module_names:
+            program = package
+    return imported is not None and imported != program

@@ -29,7 +29,7 @@ from seriatim.recorder.follow.subscription import Subscription
 from seriatim.sequencer.replica import read_owners
 from seriatim.simulator._log import SimulatedLog
 from seriatim.simulator.loop.market import Publisher
-from seriatim.simulator.loop.scheduler import Scheduler
+from seriatim.simulator.loop.scheduler import NEVER_NS, Scheduler
 
 T = TypeVar("T")
 QUERY_S = 0.001
@@ -92,12 +92,14 @@ class LogReads:
         raise _no_reply(topic, seq, timeout_s)
 
     def blocking_reply(self, client: BaseClient, topic: str, seq: int, timeout_s: float) -> SequencedMessage:
-        """Like `reply`, but no other task runs meanwhile."""
+        """Like `reply`. In the loop's thread, no other task runs meanwhile."""
         replies = Subscription[SequencedMessage](self.bus(None), (), start=seq, recipient=client.session)
         self._scheduler.block(QUERY_S)
-        if not (reply := self._take_reply(replies, topic, seq)):
-            self._scheduler.block(timeout_s)  # only another task could reply
-            raise _no_reply(topic, seq, timeout_s)
+        end_ns = self._host.now_ns() + round(min(timeout_s * 1e9, NEVER_NS))
+        while not (reply := self._take_reply(replies, topic, seq)):
+            if self._host.now_ns() >= end_ns:
+                raise _no_reply(topic, seq, timeout_s)
+            self._scheduler.block((end_ns - self._host.now_ns()) / 1e9, self._host.block_count())
         return reply
 
     def _take_reply(self, replies: Subscription[SequencedMessage], topic: str, seq: int) -> SequencedMessage | None:

@@ -4,6 +4,7 @@ import asyncio
 import signal
 import threading
 from collections.abc import Awaitable, Callable, Coroutine, Generator
+from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from contextvars import copy_context
 from random import Random
@@ -11,17 +12,22 @@ from typing import Any, NoReturn, TypeVar
 
 from seriatim._common.virtual import not_simulated
 from seriatim._core import simulator as core
-from seriatim.client import fetch_instruments
 from seriatim.errors import ConfigError, NoAnswer
 from seriatim.simulator.loop.clock import VirtualClock
-from seriatim.simulator.loop.isolation import NETWORK, PROCESS, THREAD, refuse_other_clocks, seeded, switched_to
-from seriatim.simulator.loop.scheduler import SPINS_MAX
-from seriatim.simulator.loop.tasks import TaskScheduler
+from seriatim.simulator.loop.executors import Executors, mute_cancellation
+from seriatim.simulator.loop.isolation import EXECUTOR, NETWORK, PROCESS, refuse_other_clocks, switched_to
+from seriatim.simulator.loop.randomness import seeded
+from seriatim.simulator.loop.scheduler import NEVER_NS, SPINS_MAX
+from seriatim.simulator.loop.threads import ThreadScheduler
 from seriatim.simulator.loop.venue import Feed, VirtualVenue
 
 T = TypeVar("T")
 Connect = Callable[["VirtualLoop", Callable[[], Any], Any, Any], Awaitable[tuple[asyncio.Transport, Any]]]
 """Serves `create_connection`, given the loop, the protocol factory, the host name and the port."""
+WORKERS_MAX = 32
+"""The size of the default executor: asyncio's maximum, so that a run does not depend on the number of processors."""
+THREADS_END_S = 60
+"""Time that the functions in executors have to end after the program, and again after they were cancelled."""
 
 
 def _refusal(what: str, advice: str) -> Any:
@@ -31,10 +37,12 @@ def _refusal(what: str, advice: str) -> Any:
     return refuse
 
 
-class VirtualLoop(TaskScheduler):
+class VirtualLoop(ThreadScheduler):
     """The event loop of one host. `on_alarm` runs whenever the host's alarm is due. Without a `feed`, market data
     is lossless.
     """
+
+    _default_executor: ThreadPoolExecutor | None
 
     def __init__(
         self,
@@ -50,16 +58,25 @@ class VirtualLoop(TaskScheduler):
         self._venue, self._clock = VirtualVenue(self, self._random, feed), VirtualClock(self, self._random)
         self._context, self._thread = copy_context(), threading.get_ident()
         self._outer_context = copy_context()
+        self.executors = Executors(self, self._call_in_run)
+        self.seeds = Random(f"generators {seed}")
+        """The source of the seeds of the program's unseeded generators."""
+        self.has_refused = False
+        """True once the program has been given a NotSimulated, which it may have caught."""
 
-    def run(self, program: Coroutine[Any, Any, T]) -> T:
-        """Run a coroutine, and then cancel the tasks that it has left. Raises like `complete`."""
+    def _call_in_run(self, work: Callable[[], None]) -> None:
+        with switched_to(self._venue, self._clock):
+            work()
+
+    def run(self, program: Coroutine[Any, Any, T], *, waits: bool = True) -> T:
+        """Run a coroutine, and then `finish` what it has left. Raises like `complete`."""
         try:
             result = self.complete(program)
         except BaseException:
             with suppress(Exception):  # most likely a consequence
-                self.finish()
+                self.finish(waits=False)
             raise
-        self.finish()
+        self.finish(waits=waits)
         return result
 
     def complete(self, program: Coroutine[Any, Any, T]) -> T:
@@ -78,7 +95,7 @@ class VirtualLoop(TaskScheduler):
             with (
                 _outer_loop_suspended(),
                 self._interrupt_deferred(),
-                seeded(self._random.getrandbits(32)),
+                seeded(self._venue, self._random.getrandbits(32)),
                 switched_to(self._venue, self._clock),
             ):
                 return self.run_until_complete(main)
@@ -117,22 +134,39 @@ class VirtualLoop(TaskScheduler):
             signal.signal(signal.SIGINT, default)
             self._raise_if_interrupted()
 
-    def finish(self) -> None:
-        """Cancel all tasks and let them clean up, and close the clients that are still open."""
+    def finish(self, *, waits: bool = True) -> None:
+        """Cancel all tasks and let them clean up, and close the clients that are still open. The functions in executors
+        are cancelled too; if it `waits`, as `asyncio.run` does, only those that have not ended after `THREADS_END_S`.
+        """
         if not self.is_running():
-            self.complete(self._clean_up())
+            self.complete(self._clean_up(waits))
 
-    async def _clean_up(self) -> None:
+    async def _clean_up(self, waits: bool) -> None:
         await self.cancel_tasks()
+        if self.has_threads and waits:
+            await self.join_threads(self.now_ns() + THREADS_END_S * 10**9)
+        self.executors.close()
+        self._default_executor = None
+        if self.has_threads:
+            self.cancel_threads()
+            await self.join_threads(self.now_ns() + THREADS_END_S * 10**9)
+            await self.cancel_tasks()  # those that the threads have started
         await self.shutdown_asyncgens()
         self._asyncgens_shutdown_called = False  # the loop may run another program
         self._venue.close_clients()
+        if self.has_threads:
+            raise NoAnswer("a function in an executor is still running after the program: let CancelledError end it")
 
     def run_other_tasks(self) -> None:
-        """Run what is due now, from within a blocking call of the current task."""
+        """Run what is due now, from within a blocking call of the current task or of a thread."""
+        if self.calling_thread is not None:
+            self.block(0)
+            return
         with _task_suspended(self):
             for _ in range(SPINS_MAX if self._spins <= SPINS_MAX else 1):
                 self._turn(0)
+                if self.has_threads:
+                    self.run_threads()
                 self._spins = self._spins + 1 if self._ready else 0
                 if not self._spins:
                     return
@@ -140,6 +174,7 @@ class VirtualLoop(TaskScheduler):
     def close(self) -> None:
         for task in self._tasks:
             task._log_destroy_pending = False  # an error has explained why it did not end
+        self.executors.close()
         super().close()
         self._venue.close()
 
@@ -153,18 +188,25 @@ class VirtualLoop(TaskScheduler):
             raise not_simulated("use TLS", "connect without `ssl`")
         return await self._connect(self, protocol_factory, host, port)
 
-    def run_in_executor(self, executor: Any, func: Any, *args: Any) -> asyncio.Future[Any]:  # noqa: ARG002
-        """Refuse all but `fetch_instruments`, which has no coroutine, so that a program must give it a thread."""
-        parts = func, getattr(func, "func", None), *getattr(func, "args", ())[:1]  # `to_thread` passes a partial
-        if not any(part is fetch_instruments for part in parts):
-            raise not_simulated(*THREAD)
-        future = self.create_future()
-        future.set_result(func(*args))
+    def run_in_executor(self, executor: Any, func: Any, *args: Any) -> asyncio.Future[Any]:
+        if executor is None:
+            executor = self._default_executor = self._default_executor or ThreadPoolExecutor(WORKERS_MAX, "asyncio")
+        if not isinstance(executor, ThreadPoolExecutor | ProcessPoolExecutor):
+            raise not_simulated(f"use the executor {type(executor).__name__}", EXECUTOR)
+        future = super().run_in_executor(executor, func, *args)
+        future.add_done_callback(mute_cancellation)
         return future
 
+    async def shutdown_default_executor(self, timeout: float | None = None) -> None:
+        if self._default_executor is not None:
+            self._default_executor.shutdown(wait=False)
+            end_ns = NEVER_NS if timeout is None else self.now_ns() + round(timeout * 1e9)
+            await self.join_threads(end_ns, self.executors.pool_of(self._default_executor).has_ended)
+
     def call_soon_threadsafe(self, callback: Any, *args: Any, context: Any = None) -> asyncio.Handle:
-        if threading.get_ident() != self._thread:
-            self._callback_errors.append(error := not_simulated("be called from another thread", THREAD[1]))
+        if threading.get_ident() != self._thread and self.calling_thread is None:
+            self.has_refused = True
+            self._callback_errors.append(error := not_simulated("be called from a real thread", EXECUTOR))
             raise error
         return super().call_soon_threadsafe(callback, *args, context=context)
 

@@ -48,6 +48,13 @@ class VirtualVenue:
         )
         self._clients: list[BaseClient] = []
         """Keeps the clients connected, so that a run does not depend on the garbage collector."""
+        self.configs: list[ClientConfig | None] = []
+        """The different settings with which the program has created clients; None for the defaults or a receiver."""
+
+    @property
+    def loop(self) -> Scheduler:
+        """The loop that runs the program."""
+        return self._scheduler
 
     @cached_property
     def _publisher(self) -> Publisher:
@@ -55,9 +62,14 @@ class VirtualVenue:
 
     def link(self, config: ClientConfig | None) -> VirtualLink:
         """Return the link of a new client."""
+        self._note(config)
         config = ClientConfig() if config is None else config
         check_settings(config, ClientConfig)
         return VirtualLink(self._scheduler, config)
+
+    def _note(self, config: ClientConfig | None) -> None:
+        if config not in self.configs:
+            self.configs.append(config)
 
     def release_at_exit(self, client: BaseClient) -> None:
         """Have `close_clients` close this client."""
@@ -65,6 +77,7 @@ class VirtualVenue:
 
     def line(self, books: Books, *, asks: bool, gap_max: int | None) -> Line | AwaitedLine:
         """Return the stream of a new receiver."""
+        self._note(None)
         if self._feed is None:
             return Line(self._publisher, books)
         feed, fault_names = self._feed

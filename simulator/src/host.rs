@@ -85,6 +85,11 @@ impl Poller {
         self.armed.remove(&client);
     }
 
+    /// Returns true from [`Poller::arm`] until the descriptor has been ready.
+    pub fn is_armed(&self, client: usize) -> bool {
+        self.armed.contains_key(&client)
+    }
+
     /// Runs the host until `until_ns`, an alarm, a violation or a ready descriptor, but for at most `steps`. Returns
     /// the ready descriptors, with [`LOG`] if the log has more than `blocks`.
     pub fn poll(&mut self, host: &mut dyn Host, until_ns: i64, blocks: Option<usize>, steps: usize) -> Vec<i64> {

@@ -81,7 +81,7 @@ class ConcurrentUse(SeriatimError):
 
 
 class NotSimulated(SeriatimError):
-    """A program in virtual time has used a thread, a process or the real network, so no seed could repeat its run."""
+    """A simulated program has used something real, such as a process, the network or a live venue."""
 
 
 class Disconnected(SeriatimError):

@@ -243,6 +243,50 @@ def test_each_latency_is_exact(tmp_path: Path, order_s: float, feed_s: float):
     assert trades(result.journal)[0][0] == pytest.approx(5 + feed_s + order_s, abs=1e-10)
 
 
+def test_a_thread_trades_in_recorded_time_beside_the_tasks(tmp_path: Path):
+    seen = []
+
+    def trade() -> None:
+        with Client() as client:
+            time.sleep(1)
+            seen.append((client.request("echo", b"hi").payload, int(now_s())))
+            client.call(buy(100, 5, 50))
+            seen.append((type(next(client.events()).typed()[0]), now_s()))
+
+    async def program() -> None:
+        async with AsyncClient() as client, subscribe_async("echo") as requests:
+            trader = asyncio.create_task(asyncio.to_thread(trade))
+            request = await anext(requests)
+            await asyncio.sleep(1)
+            await client.call(encode("echo", request.payload, request.seq, request.session))
+            await trader
+
+    result = backtest(record(tmp_path, [(4, sell(1, 5, 50))]), program)
+    assert seen == [(b"hi", 2), (Filled, 4)]
+    assert trades(result.journal) == [(4, 100, 1, 5, 50)]
+
+
+@pytest.mark.parametrize("awaits", [True, False])
+def test_a_thread_runs_until_the_recording_ends(tmp_path: Path, awaits: bool):
+    seen = []
+
+    def tick() -> None:
+        try:
+            while True:
+                time.sleep(3)
+                seen.append(round(now_s()))
+        finally:
+            seen.append(round(now_s()))
+
+    async def program() -> None:
+        ticking = asyncio.get_running_loop().run_in_executor(None, tick)
+        if awaits:
+            await ticking
+
+    backtest(record(tmp_path, []), program)
+    assert seen == [3, 6, 9, 10]
+
+
 def test_tasks_exchange_requests_and_follow_the_log(tmp_path: Path):
     seen = []
 

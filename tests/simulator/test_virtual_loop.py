@@ -1,6 +1,7 @@
 """The event loop in virtual time: its clocks, its repeatability, its guards, and the clients that run on it."""
 
 import asyncio
+import multiprocessing
 import os
 import random
 import signal
@@ -10,6 +11,8 @@ import sys
 import threading
 import time
 import uuid
+from concurrent.futures import Executor
+from contextlib import closing
 from datetime import UTC, date, datetime
 from decimal import Decimal
 from functools import partial
@@ -101,11 +104,26 @@ def test_a_seed_repeats_randomness_and_the_order_of_sets_of_tasks():
     assert random.getstate() == state
 
 
+def run_second_loop():
+    with closing(asyncio.new_event_loop()) as loop:
+        loop.run_until_complete(loop.create_future())
+
+
+def call_into_second_loop():
+    with closing(asyncio.new_event_loop()) as loop, closing(asyncio.sleep(0)) as coroutine:
+        asyncio.run_coroutine_threadsafe(coroutine, loop)
+
+
 @pytest.mark.parametrize(
     "attempt",
     [
         lambda _: threading.Thread(target=int).start(),
-        lambda _: asyncio.to_thread(int),
+        lambda _: asyncio.to_thread(threading.Thread(target=int).start),
+        lambda _: asyncio.to_thread(run_second_loop),
+        lambda _: call_into_second_loop(),
+        lambda _: asyncio.get_running_loop().run_in_executor(Executor(), int),
+        lambda _: multiprocessing.get_context("spawn").Process(target=int).start(),
+        lambda listener: asyncio.to_thread(listener.accept),
         lambda _: subprocess.run([sys.executable, "-V"], check=True),
         lambda _: asyncio.create_subprocess_exec(sys.executable, "-V"),
         lambda listener: socket.create_connection(listener.getsockname()),

@@ -1,17 +1,21 @@
 """The event loop in virtual time under the less common uses of asyncio, and beside other libraries."""
 
 import asyncio
+import os
 import queue
 import socket
+import ssl
 import sys
 import time
 import uuid
+from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from contextvars import ContextVar
 
 import anyio
 import numpy as np
 import pytest
 
+from seriatim import Client
 from seriatim.engine import COMMAND, NewOrder, Side
 from seriatim.errors import NotSimulated
 from seriatim.simulator import SimulatedVenue
@@ -123,7 +127,63 @@ def test_a_connected_client_does_not_send_to_its_live_venue(node_process):
 
     with node_process.client() as client:
         run(program())
+        with pytest.raises(NotSimulated, match="real venue"):
+            run(asyncio.to_thread(client.publish, "topic", b""))
         client.publish("topic", b"")
+
+
+@pytest.mark.system
+@pytest.mark.parametrize("kind", [ThreadPoolExecutor, ProcessPoolExecutor])
+@pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
+def test_a_client_in_an_older_executor_reaches_the_simulated_venue_whatever_it_names(node_process, kind):
+    async def program():
+        return await asyncio.get_running_loop().run_in_executor(pool, publish, live.config)
+
+    with kind(1) as pool:
+        pool.submit(int).result()
+        with node_process.client() as live, SimulatedVenue(faults=(), timing="production") as venue:
+            venue.run_async(program())
+            assert venue.subscribe().receive(0).topic == "simulated"
+            with node_process.client() as next_client:
+                assert next_client.session == live.session + 1
+
+
+def publish(config):
+    with Client(config) as client:
+        client.publish("simulated", b"")
+
+
+@pytest.mark.parametrize(
+    "send",
+    [
+        lambda connection: connection.send(b"8=FIX"),
+        lambda connection: connection.sendall(b"8=FIX"),
+        lambda connection: os.sendfile(connection.fileno(), 0, 0, 1),
+        lambda connection: os.write(connection.fileno(), b"8=FIX"),
+        lambda connection: connection.makefile("wb", buffering=0).write(b"8=FIX"),
+    ],
+)
+def test_a_connection_from_before_the_program_carries_nothing(send):
+    async def program():
+        send(connection)
+
+    with socket.create_server(("127.0.0.1", 0)) as server, socket.create_connection(server.getsockname()) as connection:
+        with pytest.raises(NotSimulated, match="real connection"):
+            run(program())
+        connection.send(b"later")
+        with server.accept()[0] as accepted:
+            assert accepted.recv(100) == b"later"
+
+
+def test_a_tls_connection_from_before_the_program_carries_nothing():
+    async def program():
+        connection.send(b"POST")
+
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        plain, context = socket.create_connection(server.getsockname()), ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        connection = context.wrap_socket(plain, server_hostname="venue", do_handshake_on_connect=False)
+        with connection, pytest.raises(NotSimulated, match="real connection"):
+            run(program())
 
 
 def test_sendmsg_is_refused():

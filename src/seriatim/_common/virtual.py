@@ -2,6 +2,7 @@
 
 import threading
 from typing import Any
+from weakref import WeakSet
 
 from seriatim.errors import NotSimulated
 
@@ -14,14 +15,20 @@ class Virtual(threading.local):
 
 
 VIRTUAL = Virtual()
+LIBRARY_THREADS: WeakSet[threading.Thread] = WeakSet()
+"""The real threads that libraries have started while a program in virtual time imported them."""
 
 
 def require_real_time(what: str, advice: str) -> None:
     """Raise NotSimulated in virtual time, so that a test or a backtest never reaches a live venue."""
     if VIRTUAL.venue is not None:
         raise not_simulated(what, advice)
+    if LIBRARY_THREADS and threading.current_thread() in LIBRARY_THREADS:
+        raise not_simulated("reach a real venue from a library's thread", "trade in a task, or with asyncio.to_thread")
 
 
 def not_simulated(what: str, advice: str) -> NotSimulated:
     """Return the error for something that a program cannot do in virtual time."""
+    if VIRTUAL.venue is not None:
+        VIRTUAL.venue.loop.has_refused = True
     return NotSimulated(f"a program in virtual time cannot {what}, because no seed could repeat its run; {advice}")

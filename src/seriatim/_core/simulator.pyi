@@ -55,6 +55,12 @@ class Host:
         """Let time pass, at most until `until_ns`. Return the ready descriptors, with `LOG` if the log has more than
         `blocks`; the time; and whether the alarm is due. Raises InvariantViolation.
         """
+    def set_has_threads(self, has_threads: bool) -> None:
+        """While true, a blocking call in virtual time waits in the clock's `wait_for_client`."""
+    def arm(self, client: int) -> None:
+        """End a `poll` once a wait of this client may be over."""
+    def is_armed(self, client: int) -> bool:
+        """True from `arm` until that has happened, or the client is closed."""
     def block_count(self) -> int: ...
     def blocks(self, skipped: int, count_max: int | None = None) -> list[bytes]:
         """The committed blocks after the first `skipped`."""

@@ -19,6 +19,8 @@ const VIOLATED: &str = "the venue has violated an invariant: ";
 pub(super) struct Running {
     pub host: Box<dyn host::Host>,
     pub poller: Poller,
+    /// True while a program has functions in executors, which must run on during its blocking calls.
+    pub has_threads: bool,
 }
 
 /// Holds `None` once the venue is closed. No Python code runs while the mutex is held.
@@ -45,7 +47,7 @@ pub(super) fn raise(error: Error) -> PyErr {
 
 impl Host {
     pub(super) fn new(host: Box<dyn host::Host>) -> Self {
-        Self(Arc::new(Mutex::new(Owned(Some(Running { host, poller: Poller::default() })))))
+        Self(Arc::new(Mutex::new(Owned(Some(Running { host, poller: Poller::default(), has_threads: false })))))
     }
 
     /// Returns another handle of the same host.
@@ -91,11 +93,23 @@ impl Host {
     }
 
     fn poll(&self, until_ns: i64, blocks: Option<usize>) -> PyResult<(Vec<i64>, i64, bool)> {
-        let result = self.with(|Running { host, poller }| {
+        let result = self.with(|Running { host, poller, .. }| {
             let ready = poller.poll(&mut **host, until_ns, blocks, STEPS_PER_SLICE);
             check_invariants(&**host).map(|()| (ready, host.now_ns(), host.is_alarm_due()))
         });
         result?.map_err(raise)
+    }
+
+    fn set_has_threads(&self, has_threads: bool) -> PyResult<()> {
+        self.with(|it| it.has_threads = has_threads)
+    }
+
+    fn arm(&self, client: usize) -> PyResult<()> {
+        self.with(|Running { host, poller, .. }| poller.arm(&mut **host, client, i64::MAX))
+    }
+
+    fn is_armed(&self, client: usize) -> PyResult<bool> {
+        self.with(|it| it.poller.is_armed(client))
     }
 
     fn block_count(&self) -> PyResult<usize> {

@@ -13,6 +13,7 @@ mod request;
 mod session;
 
 use super::Owned;
+use super::clock::{call_clock, is_virtual};
 use super::host::{Host, Running, STEPS_PER_SLICE, check_invariants, ended, raise};
 use crate::python::call::{catch_panic, lock};
 use crate::python::client::link::ClaimFields;
@@ -49,6 +50,8 @@ struct WorldLink {
     locked_ns: AtomicI64,
     /// True if a wait has stopped for the world's alarm. The request's next step, which can raise, calls `on_alarm`.
     has_alarm: AtomicBool,
+    /// If positive, the timeout of a wait that is left to the program's threads. The request's next step performs it.
+    deferred_wait_ns: AtomicI64,
 }
 
 /// Exclusive access to a client's link, in a world that has not ended.
@@ -59,7 +62,19 @@ impl Handle {
         if self.link.has_alarm.swap(false, Ordering::Relaxed) {
             Python::attach(|py| self.on_alarm.call0(py).map(drop))?;
         }
+        if self.link.deferred_wait_ns.load(Ordering::Relaxed) > 0 {
+            self.wait_among_threads()?;
+        }
         self.link.with(work).map_err(raise)
+    }
+
+    #[cold]
+    fn wait_among_threads(&self) -> PyResult<()> {
+        let arguments = (self.link.client, self.link.deferred_wait_ns.swap(0, Ordering::Relaxed));
+        match is_virtual() {
+            true => Python::attach(|py| call_clock("wait_for_client", arguments.into_pyobject(py)?, None).map(drop)),
+            false => Ok(()),
+        }
     }
 
     /// Converts virtual seconds to a time on the client's clock.
@@ -100,9 +115,16 @@ impl WorldLink {
         result.map_err(|panic| Error::System(panic.message))?
     }
 
-    /// Steps the world until the wait is over, and returns true. Returns false after a slice, or for an alarm.
+    /// Steps the world until the wait is over, and returns true. Returns false after a slice, for an alarm, or
+    /// if the wait is deferred.
     fn wait(&self, wait: &mut Wait, _slice_ns: i64) -> Result<bool, Error> {
-        self.with(|link, _| {
+        self.with(|link, now_ns| {
+            if link.running().has_threads && is_virtual() {
+                let is_over = wait.check(link, now_ns)?;
+                let timeout_ns = (wait.recheck_ns(now_ns) / link.venue().clock_rate()).max(1);
+                self.deferred_wait_ns.store(if is_over { 0 } else { timeout_ns }, Ordering::Relaxed);
+                return Ok(is_over);
+            }
             for _ in 0..STEPS_PER_SLICE {
                 let venue = link.venue();
                 check_invariants(venue)?;
@@ -169,7 +191,13 @@ impl Link {
         })?;
         let (timeout_ns, clock_rate) =
             settings.ok_or_else(|| PyValueError::new_err("no such client; use venue.client()"))?;
-        let link = WorldLink { host: host.share(), client, locked_ns: AtomicI64::new(0), has_alarm: false.into() };
+        let link = WorldLink {
+            host: host.share(),
+            client,
+            locked_ns: AtomicI64::new(0),
+            has_alarm: false.into(),
+            deferred_wait_ns: 0.into(),
+        };
         Ok(Self(Arc::new(Handle { link, timeout_ns, clock_rate, on_alarm })))
     }
 
@@ -202,7 +230,7 @@ impl Link {
     fn arm(&self, requests: Vec<PyRef<Request>>) -> PyResult<bool> {
         self.0.with(|link, now_ns| {
             let timeouts_ns = requests.iter().filter_map(|request| Some(request.wait?.recheck_ns(now_ns)));
-            let Running { host, poller } = link.running();
+            let Running { host, poller, .. } = link.running();
             poller.arm(&mut **host, self.0.link.client, timeouts_ns.min().unwrap_or(i64::MAX));
             Ok(true)
         })
@@ -215,7 +243,7 @@ impl Link {
                 Some(status) if status.is_served => i64::MAX,
                 _ => READ_CHECK_NS,
             };
-            let Running { host, poller } = link.running();
+            let Running { host, poller, .. } = link.running();
             poller.disarm(self.0.link.client);
             poller.arm(&mut **host, self.0.link.client, timeout_ns);
             Ok(())
