@@ -12,7 +12,8 @@ class and module. A failing test reports its seed and a timeline. It is then run
 minimal failing set; `--seriatim-shrink 0` turns that off.
 
 An `async def` test with that fixture runs in virtual time, with production timing, and so do its `async def` fixtures.
-With `timing="fast"` it is left to another plugin's event loop, in real time.
+With `timing="fast"` it is left to another plugin's event loop, in real time. So is a test without a `timing` that fails
+in virtual time after it has used threads or sockets. There it can reach no venue that it has not started itself.
 
 `node_process` is a NodeProcess: a real node with `kill()`, `pause()` and `fill_disk()`. It uses only the marker's
 `durability`.
@@ -21,7 +22,6 @@ With `timing="fast"` it is left to another plugin's event loop, in real time.
 `nodes=3`, such as `kill_leader()` and `heal()`, and uses only the marker's `nodes`. A failing test reports its logs.
 """
 
-import inspect
 import shutil
 import sys
 import time
@@ -35,6 +35,13 @@ import pytest
 from _pytest.runner import runtestprotocol
 
 from seriatim.tools.testing._coroutines import is_async, synchronous
+from seriatim.tools.testing._event_loops import (
+    LoopChoice,
+    has_real_loop,
+    is_coroutine_test,
+    is_on_real_loop,
+    needs_trio,
+)
 from seriatim.tools.testing._shrinking import shrink_faults
 
 if TYPE_CHECKING:
@@ -59,6 +66,7 @@ class Failure:
 VENUE: "pytest.StashKey[SimulatedVenue]" = pytest.StashKey()
 COROUTINE = pytest.StashKey[Any]()
 """An `async def` test, before a plugin such as pytest-asyncio wraps it."""
+LOOP_CHOICE = pytest.StashKey[LoopChoice]()
 FAILURE = pytest.StashKey[Failure]()
 ONLY_FAULTS = pytest.StashKey[Sequence[int]]()
 """The faults to inject when a test is rerun for shrinking."""
@@ -109,10 +117,13 @@ def simulated_venue(request: pytest.FixtureRequest) -> Iterator[Any]:
     seed = options["seed"]
     request.node.add_report_section("setup", "seriatim", f"seed {seed}; repeat it with --seriatim-seed {seed}")
     only_faults = request.node.stash.get(ONLY_FAULTS, request.config.getoption("--seriatim-faults"))
+    choice = request.node.stash.setdefault(LOOP_CHOICE, LoopChoice())
+    choice.check_connections()
     if runs_in_virtual_time(request.node):
         request.node.stash[COROUTINE], options = request.node.obj, {"timing": "production", **options}
     with SimulatedVenue(**options, only_faults=only_faults) as venue:
         request.node.stash[VENUE] = venue
+        choice.venue = venue if choice.may_rerun and COROUTINE in request.node.stash else None
         yield venue
         del request.node.stash[VENUE]  # pytest keeps every item until it exits
         if COROUTINE in request.node.stash and not venue.has_ended:
@@ -120,10 +131,11 @@ def simulated_venue(request: pytest.FixtureRequest) -> Iterator[Any]:
 
 
 def runs_in_virtual_time(item: Any) -> bool:
-    """True for an `async def` test of a simulated venue, unless it asks for fast timing or for anyio's trio backend."""
-    backend = item.callspec.params.get("anyio_backend") if hasattr(item, "callspec") else None
-    is_coroutine = inspect.iscoroutinefunction(getattr(item, "obj", None))
-    return is_coroutine and backend != "trio" and marker_options(item).get("timing") != "fast"
+    """True for an `async def` test of a simulated venue, unless it needs fast timing, trio or the real world."""
+    is_rerun = LOOP_CHOICE in item.stash and item.stash[LOOP_CHOICE].is_rerun
+    if is_rerun or needs_trio(item) or not is_coroutine_test(item):
+        return False
+    return marker_options(item).get("timing") != "fast"
 
 
 @pytest.hookimpl(wrapper=True, tryfirst=True)
@@ -131,6 +143,7 @@ def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> Generator[None, object, o
     """Run an `async def` test of a simulated venue in virtual time."""
     if (test := pyfuncitem.stash.get(COROUTINE, None)) is None:
         return (yield)
+    pyfuncitem.stash[LOOP_CHOICE].note_threads()
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(pyfuncitem, "obj", synchronous(test, pyfuncitem.stash[VENUE]._loop))
         return (yield)
@@ -151,6 +164,15 @@ def pytest_fixture_setup(
         return (yield)
 
 
+@pytest.hookimpl(specname="pytest_fixture_setup", tryfirst=True)
+def pytest_guard_real_loop(fixturedef: pytest.FixtureDef[Any], request: pytest.FixtureRequest) -> None:
+    """Guard a test that runs on a real event loop, from its first fixture on."""
+    if request.scope == "function" and "simulated_venue" in (*request.fixturenames, fixturedef.argname):
+        item = request.node
+        if is_on_real_loop(item, is_virtual=runs_in_virtual_time(item)):
+            item.stash.setdefault(LOOP_CHOICE, LoopChoice()).guard_until_teardown(item)
+
+
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(
     item: pytest.Item, call: pytest.CallInfo[None]
@@ -161,8 +183,8 @@ def pytest_runtest_makereport(
     if report.failed and call.excinfo is not None and venue is not None and not venue.has_ended:
         failure = item.stash[FAILURE] = Failure(venue.seed, call.excinfo.type, venue.injected_faults, venue.timeline())
         report.sections.append(("seriatim timeline", timeline_text(failure)))
-        if call.excinfo.typename == "NotSimulated" and any(map(item.get_closest_marker, ("asyncio", "anyio"))):
-            report.sections.append(("seriatim", 'for a real event loop, add @pytest.mark.seriatim(timing="fast")'))
+    if report.failed and call.excinfo is not None and LOOP_CHOICE in item.stash:
+        item.stash[LOOP_CHOICE].note_failure(call.excinfo.value)
     if report.failed and (module := sys.modules.get("seriatim.tools.testing.cluster_processes")):
         report.sections += [
             ("seriatim cluster logs", "\n".join(it.timeline())) for it in module.ClusterProcesses.running
@@ -172,18 +194,54 @@ def pytest_runtest_makereport(
 
 def pytest_runtest_protocol(item: pytest.Item, nextitem: pytest.Item | None) -> bool | None:
     """Run a test of a simulated venue. If it fails, shrink its faults before it is reported."""
-    shrink_s = item.config.getoption("--seriatim-shrink")
-    if "simulated_venue" not in getattr(item, "fixturenames", ()) or not shrink_s or item.config.getoption("usepdb"):
+    names = getattr(item, "fixturenames", ())
+    is_shrunk = "simulated_venue" in names and not item.config.getoption("usepdb")
+    shrink_s = item.config.getoption("--seriatim-shrink") if is_shrunk else 0
+    if not (may_rerun := may_need_real_loop(item)) and not shrink_s:
         return None
     item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
-    reports = runtestprotocol(item, log=False, nextitem=nextitem)
+    reports = run_on_either_loop(item, nextitem) if may_rerun else runtestprotocol(item, log=False, nextitem=nextitem)
     failure, failed = item.stash.get(FAILURE, None), [report for report in reports if report.failed]
-    if failed and failure is not None and failure.faults:
+    if shrink_s and failed and failure is not None and failure.faults:
         failed[0].sections.append(("seriatim shrunk faults", shrunk_text(failure, shrink(item, nextitem, shrink_s))))
     for report in reports:
         item.ihook.pytest_runtest_logreport(report=report)
     item.ihook.pytest_runtest_logfinish(nodeid=item.nodeid, location=item.location)
     return True
+
+
+def may_need_real_loop(item: Any) -> bool:
+    """True for an `async def` test of a simulated venue that names no timing, if another plugin could run it."""
+    parameters = item.callspec.params.values() if hasattr(item, "callspec") else ()
+    names = *getattr(item, "fixturenames", ()), *(it for it in parameters if isinstance(it, str))
+    if "simulated_venue" not in names or not is_coroutine_test(item) or needs_trio(item):
+        return False
+    return has_real_loop(item) and not any("timing" in marker.kwargs for marker in item.iter_markers("seriatim"))
+
+
+def run_on_either_loop(item: pytest.Item, nextitem: pytest.Item | None) -> list[pytest.TestReport]:
+    """Run a test in virtual time, and again on the real loop if it needs that. Returns the reports that count."""
+    choice = item.stash[LOOP_CHOICE] = LoopChoice(may_rerun=True)
+    virtual = runtestprotocol(item, log=False, nextitem=nextitem)
+    choice.venue, choice.may_rerun = None, False
+    if not choice.wants_real_loop:
+        return virtual
+    failure, choice.is_rerun = item.stash.get(FAILURE, None), True
+    for key in COROUTINE, FAILURE:
+        if key in item.stash:
+            del item.stash[key]
+    item._report_sections.clear()
+    item.add_report_section("setup", "seriatim", "on a real event loop, because it uses threads, sockets or processes")
+    real = runtestprotocol(item, log=False, nextitem=nextitem)
+    strays, errors = choice.guard.strays if choice.guard else [], [it.longreprtext for it in real if it.failed]
+    if not strays and (choice.was_refused or not errors):
+        return real
+    choice.is_rerun = False
+    if failure is not None:
+        item.stash[FAILURE] = failure
+    text = f"it was kept from {strays[0]}, which may be a live venue" if strays else errors[0]
+    next(it for it in virtual if it.failed).sections.append(("seriatim on a real event loop", text))
+    return virtual
 
 
 def shrink(item: pytest.Item, nextitem: pytest.Item | None, shrink_s: float) -> Failure:

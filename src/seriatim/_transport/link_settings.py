@@ -2,6 +2,7 @@
 
 from typing import NamedTuple
 
+from seriatim._transport.sandbox import refuse_live_venue
 from seriatim.config import IPC, ClientConfig
 
 
@@ -26,7 +27,8 @@ class LinkSettings(NamedTuple):
 
 
 def link_settings(config: ClientConfig, *, is_shared: bool) -> LinkSettings:
-    """Convert a client's settings."""
+    """Convert a client's settings. Raises NotSimulated for a live venue within a test of a simulated one."""
+    refuse_live_venue(config)
     return LinkSettings(
         aeron_dir=config.aeron_dir,
         members=config.ingress_channels,

@@ -13,6 +13,7 @@ from seriatim._transport.discovery import SharedAddresses, read_addresses
 from seriatim._transport.drivers import is_driver_running
 from seriatim._transport.grpc_relay import Relay, load_grpc, open_channel
 from seriatim._transport.link_settings import link_settings
+from seriatim._transport.sandbox import refuse_live_venue
 from seriatim.aeron import AeronError
 from seriatim.aeron.liveness import check_access
 from seriatim.config import ClientConfig, Fallback, check_settings
@@ -20,6 +21,7 @@ from seriatim.errors import ConfigError
 
 RELAY_CHECK_S = 0.05
 MEMBERS_CHECK_S = 0.5
+OPEN_LINKS: "weakref.WeakSet[NativeLink]" = weakref.WeakSet()
 
 
 class NativeLink:
@@ -43,12 +45,14 @@ class NativeLink:
         require_real_time(
             "use a Link, or a client that is older than the program", "create an AsyncClient inside the coroutine"
         )
+        refuse_live_venue(self.config, connects=True)
         fallback = self.config.fallback
         check_access(self.config.aeron_dir)
         if isinstance(fallback, Fallback) and fallback.authorities is not None:
             open_channel(fallback).close()  # reports unreadable certificates before they are needed
         if not self.core.open():
             return False
+        OPEN_LINKS.add(self)
         self._closed = closed = threading.Event()
         self._share()
         if isinstance(fallback, Fallback):
@@ -79,6 +83,7 @@ class NativeLink:
     def close(self, *, waits: bool = True) -> None:
         """Close the connection without waiting for responses. If `waits`, let the relay forward the last messages."""
         self.core.close()
+        OPEN_LINKS.discard(self)
         self._closed.set()
         self._shared = None
         thread, self._relay_thread = self._relay_thread, None
