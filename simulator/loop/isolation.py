@@ -35,6 +35,8 @@ REFUSED = {
     "seriatim.aeron.connect": VENUE,
 }
 """By audit event: the arguments of its error."""
+PROGRAM_CALLERS = "asyncio.base_events", "seriatim.simulator.loop.executors"
+"""The modules whose frames lie below those of a task and of a function in an executor."""
 
 
 @contextmanager
@@ -109,7 +111,7 @@ def is_importing_library() -> bool:
     installed = *site.getsitepackages(), site.getusersitepackages()
     imported = program = None
     for frame, _ in walk_stack(sys._getframe()):
-        if (name := frame.f_globals.get("__name__") or "") in ("asyncio.events", "seriatim.simulator.loop.executors"):
+        if (name := frame.f_globals.get("__name__") or "") in PROGRAM_CALLERS:
             break
         package = name.partition(".")[0]
         if imported is None and frame.f_code.co_name == "<module>":
