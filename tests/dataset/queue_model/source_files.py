@@ -109,7 +109,7 @@ def read_dbn(content: bytes) -> Rows:
     metadata, *records = decoder.decode()
     return {
         symbol: list(dbn_rows([record for record in records if record.instrument_id == int(intervals[0]["symbol"])]))
-        for symbol, intervals in metadata.mappings.items()
+        for symbol, intervals in sorted(metadata.mappings.items())
     }
 
 
