@@ -44,18 +44,17 @@ class AsyncReceiver(BaseReceiver, AsyncCloseable):
 
     async def poll(self) -> np.ndarray:
         """Like `Receiver.poll`: return the messages that have arrived, which may be none."""
-        if self._virtual_line is not None:
+        if self._virtual_line is None:
+            await self._receive()
+        else:
             await asyncio.sleep(0)
-        await self._receive()
+            if not self._worker.is_closed:
+                self._virtual_line.receive()
         self._check_usable(is_closed=self._worker.is_closed)
         return self.books.updates()
 
     async def _receive(self) -> None:
-        """Apply the received packets."""
-        if self._virtual_line is not None:
-            if not self._worker.is_closed:
-                self._virtual_line.receive()
-            return
+        """Apply the received packets of a real feed."""
         self._check_not_forked()
         if self._worker.is_busy or time.monotonic() >= self._check_at:
             await self._worker.run()
@@ -108,8 +107,10 @@ class AsyncReceiver(BaseReceiver, AsyncCloseable):
         if (line := self._virtual_line) is not None and self._was_current and line.is_drained:
             await line.readable()
         while not self._worker.is_closed:
-            await self._receive()
-            updates, is_current = self.books.updates(), self.is_current
+            if line is None:
+                await self._receive()
+            is_current = self.is_current if line is None else line.receive()
+            updates = self.books.updates()
             if len(updates) or is_current != self._was_current:
                 self._was_current = is_current
                 return updates

@@ -19,6 +19,7 @@ mod gateway_rejects;
 mod identities;
 pub mod import;
 mod listings;
+pub mod log_writer;
 mod names;
 pub mod omission;
 mod orders;

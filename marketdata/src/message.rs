@@ -155,6 +155,14 @@ pub struct Indication {
     pub surplus: i64,
 }
 
+impl Indication {
+    /// Asks the engine, which alone knows the hidden quantities and the orders that are due.
+    pub fn of(engine: &engine::Engine, instrument: u32) -> Option<Self> {
+        let found = engine.indicative(instrument)?;
+        Some(Self { price: found.price, volume: found.volume, surplus: found.surplus })
+    }
+}
+
 /// An instrument's statistics for the day so far.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Statistics {

@@ -31,11 +31,12 @@ class AwaitedLine(FeedLine):
         if not self._routes:
             self.join(from_start=False)
 
-    def receive(self) -> None:
-        """Apply the packets that have arrived."""
+    def receive(self) -> bool:
+        """Apply the packets that have arrived, and return `is_current`."""
         self.open()
         self._blocks = self._scheduler.host.block_count()
         self.poll(settles=False)
+        return self.is_current
 
     async def readable(self) -> None:
         """Wait until `receive` is due again."""

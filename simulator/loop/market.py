@@ -2,48 +2,52 @@
 
 import math
 from asyncio import CancelledError
+from typing import cast
 
-import numpy as np
-
+from seriatim._core.simulator import BacktestVenue
 from seriatim.marketdata import Books, MarketReplica
-from seriatim.simulator.feed._publishers import FEED
+from seriatim.marketdata.replica import Packets
 from seriatim.simulator.loop.scheduler import Scheduler
 
 BLOCKS_PER_READ = 4_096
 SILENCE_NS = 2_000_000_000
-BYTE, INT64 = np.dtype(np.uint8), np.dtype(np.int64)
 
 
 class Publisher:
-    """Encodes the log with the production publisher's replica, whenever a receiver asks. No packet is lost."""
+    """Replays the log with the production publisher's replica, for what the venue does not keep: snapshots, listings,
+    and the packets of old blocks.
+    """
 
     def __init__(self, scheduler: Scheduler) -> None:
-        self.scheduler, self.replica = scheduler, MarketReplica(FEED)
+        self.scheduler, self.replica = scheduler, MarketReplica(BacktestVenue.FEED)
         self.blocks = 0
         self.lines: list[Line] = []
 
     def refresh(self) -> None:
-        """Queue the packets of the new blocks on every line."""
-        host, replica = self.scheduler.host, self.replica
+        """Execute the new blocks, and queue their packets on the lines that have not had them."""
+        host = self.scheduler.host
         while self.blocks < host.block_count():
-            blocks = host.blocks(self.blocks, BLOCKS_PER_READ)
+            leads = (line.blocks - self.blocks for line in self.lines if line.blocks > self.blocks)
+            blocks = host.blocks(self.blocks, min([BLOCKS_PER_READ, *leads]))
+            packets = self.replica.apply_with_packets(b"".join(blocks))
             self.blocks += len(blocks)
-            # This runs for every update of a backtest, and `apply_with_packets` takes several times as long.
-            data, (offsets, lengths) = replica._market.apply(replica._native, b"".join(blocks))
-            packets = np.frombuffer(data, BYTE), np.frombuffer(offsets, INT64), np.frombuffer(lengths, INT64)
             for line in self.lines:
-                line.unread.append(packets)
+                if line.blocks < self.blocks:
+                    line.blocks = self.blocks
+                    line.unread.append(packets)
 
 
 class Line:
-    """One receiver's stream. As on a real venue, it begins with a snapshot."""
+    """One receiver's stream. As on a real venue, it begins with a snapshot. The books change only when it is read."""
 
     requests_sent = 0
 
     def __init__(self, publisher: Publisher, books: Books) -> None:
-        self._publisher, self._books = publisher, books
-        self.unread: list[tuple[np.ndarray, np.ndarray, np.ndarray]] = []
-        """The arguments of `Books.take`."""
+        self._publisher, self._books, self._native_books = publisher, books, books.native()
+        self._scheduler, self._host = publisher.scheduler, cast("BacktestVenue", publisher.scheduler.host)
+        self.blocks = 0
+        """The number of blocks whose packets are applied or in `unread`."""
+        self.unread: list[Packets] = []
         self._is_observed = getattr(books.take, "__func__", None) is not Books.take
         self.is_open = False
         self._now_ns, self._heard_ns, self._waiting_tasks = publisher.scheduler.now_ns, 0, 0
@@ -52,23 +56,24 @@ class Line:
         """Join the feed, unless the line has done so."""
         if not self.is_open:
             self._publisher.refresh()
-            replica = self._publisher.replica
-            first = replica.heartbeat(), *map(replica.snapshot, range(replica.listed)), replica.heartbeat()
-            self.unread = [(each.data, each.offsets, each.lengths) for each in first]
+            replica, self.blocks = self._publisher.replica, self._publisher.blocks
+            self.unread = [replica.heartbeat(), *map(replica.snapshot, range(replica.listed)), replica.heartbeat()]
             self._publisher.lines.append(self)
             self.is_open = True
 
-    def receive(self) -> None:
-        """Apply the packets that have arrived."""
-        self.open()
-        self._publisher.refresh()
-        for packets in self.unread:
-            if self._is_observed:
-                self._books.take(*packets)
-            else:
-                self._books._native.take(packets, 0)
-        self.unread.clear()
+    def receive(self) -> bool:
+        """Apply the packets that have arrived, and return `is_current`."""
+        is_direct = self.is_open and not self.unread and not self._is_observed
+        if is_direct and (blocks := self._host.publish(self._native_books, self.blocks)) is not None:
+            self.blocks = blocks
+        else:
+            self.open()
+            self._publisher.refresh()
+            for packets in self.unread:
+                self._books.take(packets.data, packets.offsets, packets.lengths)
+            self.unread.clear()
         self._heard_ns = self._now_ns()
+        return self._native_books.is_all_current
 
     @property
     def is_live(self) -> bool:
@@ -97,15 +102,13 @@ class Line:
     @property
     def is_drained(self) -> bool:
         """True if `receive` would change nothing."""
-        return (
-            self.is_open and not self.unread and self._publisher.blocks == self._publisher.scheduler.host.block_count()
-        )
+        return self.is_open and not self.unread and self.blocks == self._host.block_count()
 
     async def readable(self) -> None:
         """Wait until `receive` is due again."""
         self._waiting_tasks += 1
         try:
-            await self._publisher.scheduler.log_grown(self._publisher.blocks)
+            await self._scheduler.log_grown(self.blocks)
         except CancelledError:
             self._heard_ns = self._now_ns()
             raise

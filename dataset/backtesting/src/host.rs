@@ -7,7 +7,7 @@ use crate::recorded::RecordedTraders;
 use crate::recorder::LazyRecorder;
 use client::config::{Claim, SECOND_NS};
 use client::link::Slot;
-use dataset::import::log_builder::LogBuilder;
+use dataset::log_writer::LogWriter;
 use dataset::play::Step;
 use dataset::play::fills::Venue;
 use engine::rows::LiveOrderRow;
@@ -58,9 +58,9 @@ pub struct BacktestHost {
 }
 
 impl BacktestHost {
-    /// Creates a venue without instruments. `result` must be empty.
-    pub fn new(settings: Settings, result: LogBuilder, spool: Box<dyn Spool>) -> Self {
-        let mut node = InstantNode::new(Log::new(result, spool), settings.start_ns);
+    /// Creates a venue without instruments. `replica` and `result` must be empty.
+    pub fn new(settings: Settings, replica: Replica, result: LogWriter, spool: Box<dyn Spool>) -> Self {
+        let mut node = InstantNode::new(replica, Log::new(result, spool), settings.start_ns);
         let traders = RecordedTraders::new(&mut node, settings.sessions, settings.book_tag);
         let (clients, (recorder, steps)) = (Clients::new(settings.order_latency_ns), Default::default());
         Self {
@@ -103,10 +103,18 @@ impl BacktestHost {
         self.node.log_off();
     }
 
-    /// Returns the resulting log. Fails once for each write that the spool has refused.
-    pub fn result(&mut self) -> io::Result<&mut LogBuilder> {
+    /// Returns the resulting log, and the state after it. Fails once for each write that the spool has refused.
+    pub fn result(&mut self) -> io::Result<(&mut LogWriter, &Replica)> {
         let log = self.node.log.get_mut();
-        log.error.take().map_or(Ok(&mut log.result), Err)
+        log.error.take().map_or(Ok((&mut log.result, self.node.core.sequencer.replica())), Err)
+    }
+
+    /// Passes the packets of the published blocks after the first `skipped` to `receive`, and returns the number of
+    /// published blocks. Does nothing if some of those packets are no longer kept.
+    pub fn publish(&mut self, skipped: usize, receive: impl FnMut(&[u8])) -> Option<usize> {
+        let count = self.block_count();
+        self.node.log.get_mut().feed.packets(skipped..count)?.for_each(receive);
+        Some(count)
     }
 
     /// Returns true, once, if the program keeps time from advancing.

@@ -4,7 +4,9 @@
 //! then the program's in the order sent. Matching and journaling take no time.
 #![forbid(unsafe_code)]
 
+mod chunk;
 mod clients;
+mod feed;
 mod host;
 mod log;
 mod network;
@@ -13,5 +15,6 @@ mod queues;
 mod recorded;
 mod recorder;
 
+pub use feed::FEED;
 pub use host::{BacktestHost, Settings};
 pub use log::Spool;

@@ -48,9 +48,9 @@ pub struct InstantNode {
 }
 
 impl InstantNode {
-    pub fn new(log: Log, now_ns: i64) -> Self {
+    pub fn new(replica: Replica, log: Log, now_ns: i64) -> Self {
         let egress = Egress::new(Outbound::new(Random::new(0)), CONFIG.durability);
-        let mut core = Node::new(Sequencer::new(CONFIG, Replica::default(), now_ns), egress);
+        let mut core = Node::new(Sequencer::new(CONFIG, replica, now_ns), egress);
         core.egress.long_frames.events_min = usize::MAX; // so that the replica keeps the events of every frame
         Self { core, log: RefCell::new(log), now_ns, arrivals: Arrivals::default() }
     }
@@ -132,6 +132,6 @@ impl InstantNode {
             log.write(index, block);
         }
         sequencer.persisted(log.persisted());
-        sequencer.execute(usize::MAX, egress).expect("the node has stamped the frames");
+        log.execute(sequencer, egress);
     }
 }

@@ -304,7 +304,7 @@ impl Importer {
 
     /// Returns the output since the last call.
     pub fn take_output(&mut self) -> Output {
-        Output { blocks: std::mem::take(&mut self.log.blocks), ..std::mem::take(&mut self.output) }
+        Output { blocks: self.log.take_blocks(), ..std::mem::take(&mut self.output) }
     }
 
     pub(super) fn report(&mut self, row: &MarketRow, finding: Finding) {

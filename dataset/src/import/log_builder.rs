@@ -2,20 +2,17 @@
 
 use super::reported_trades::Volume;
 use crate::encoding::encode;
+use crate::log_writer::{FIRST, FRAME_BYTES_MAX, LogWriter};
 use engine::command::{Command, Instrument, TradingPhase};
 use engine::event::Event;
 use engine::index::Secret;
 use engine::limits::COMMAND_BODY_BYTES_MAX;
-use engine::rows::EventRow;
 use engine::{Engine, LOGIC_VERSION, OPERATOR, encode_order_command, message};
-use fix::client::SessionState;
 use messages::{durability::Durability, session_end::SessionEnd};
-use recorder::frame_rows::{append_rows, eventless_command};
-use recorder::ledger::{Ledger, Record};
 use sequencer::log::block::{Block, Stamp};
-use sequencer::log::frame::{COMMAND_HEADER_BYTES, CommandFields, SequencedFrame, write_command_header};
+use sequencer::log::frame::{COMMAND_HEADER_BYTES, CommandFields, write_command_header};
+use sequencer::replica::Replica;
 use sequencer::replica::snapshot::ClusterId;
-use sequencer::replica::{LogPosition, Replica};
 use sequencer::session::users::ALL_ROLES;
 
 /// The session of the orders in the imported file.
@@ -25,11 +22,6 @@ pub const TAKER_SESSION: u32 = 2;
 /// The ids and the names of those sessions.
 pub const SESSIONS: [(u32, &[u8]); 2] = [(BOOK_SESSION, b"book"), (TAKER_SESSION, b"takers")];
 
-/// The initial value of the log epoch, the session epochs and the Raft term, as on a new node.
-const FIRST: u32 = 1;
-/// Upper bound on a frame's size. The longest frame is `OpenSession`.
-const FRAME_BYTES_MAX: usize = 512;
-
 /// Returns the client tag of [`BOOK_SESSION`], or zeros.
 pub fn book_tag(replica: &Replica) -> [u8; 16] {
     replica.sessions().get(BOOK_SESSION).map_or([0; 16], |session| session.tag)
@@ -38,16 +30,8 @@ pub fn book_tag(replica: &Replica) -> [u8; 16] {
 /// A log under construction, and the state after its last frame.
 pub struct LogBuilder {
     replica: Replica,
-    /// The ledger for snapshots. It is maintained here because a separate replica would double the memory.
-    ledger: Ledger<SessionState>,
-    /// The events of the open block.
-    rows: Vec<EventRow>,
-    /// The commands of the open block that produced no event for their sender.
-    eventless: Vec<(u64, u32, u64)>,
-    block: Block,
+    writer: LogWriter,
     time_ns: i64,
-    /// Sealed blocks that the caller has not taken yet.
-    pub blocks: Vec<Vec<u8>>,
     /// By instrument id.
     pub(super) volumes: Vec<Volume>,
     /// The client tag of [`BOOK_SESSION`], which states the part of the book that the file covers.
@@ -57,10 +41,12 @@ pub struct LogBuilder {
 impl LogBuilder {
     /// Creates an empty log. `replica` must be new.
     pub fn new(replica: Replica, secret: Secret) -> Self {
-        let mut block = Block::default();
-        block.clear();
-        let (rows, eventless, blocks, volumes, book_tag) = Default::default();
-        Self { replica, ledger: Ledger::new(secret), rows, eventless, block, time_ns: 0, blocks, volumes, book_tag }
+        Self { replica, writer: LogWriter::new(secret), time_ns: 0, volumes: Vec::new(), book_tag: [0; 16] }
+    }
+
+    /// Removes and returns the sealed blocks.
+    pub fn take_blocks(&mut self) -> Vec<Vec<u8>> {
+        std::mem::take(&mut self.writer.blocks)
     }
 
     /// Returns the state after the last frame.
@@ -71,8 +57,7 @@ impl LogBuilder {
     /// Seals the open block, and returns a snapshot of the state after it.
     pub fn snapshot(&mut self, cluster_id: &ClusterId) -> Vec<u8> {
         self.seal();
-        self.ledger.prune(&self.replica);
-        self.replica.save_with_ledger(cluster_id, Some(&self.ledger.encode(true)))
+        self.writer.snapshot(&self.replica, cluster_id)
     }
 
     /// Returns the engine of that state.
@@ -184,43 +169,26 @@ impl LogBuilder {
         !matches!(self.events(), [Event::Rejected(_)])
     }
 
-    /// Appends and executes a frame of another log, all of whose earlier frames this one has.
-    #[inline]
-    pub fn append_frame(&mut self, frame: &SequencedFrame) {
-        if self.block.remaining() < frame.length + FRAME_BYTES_MAX {
-            self.seal();
-        }
-        self.time_ns = frame.time_ns;
-        self.append(|block, stamp| block.append(stamp, frame.command.bytes));
-    }
-
     fn node_command(&mut self, write: impl FnOnce(&mut [u8]) -> usize) {
         self.append(|block, stamp| block.append_node_command(stamp, write));
     }
 
     fn append(&mut self, append: impl FnOnce(&mut Block, Stamp)) {
-        if self.block.remaining() < FRAME_BYTES_MAX {
-            self.seal();
-        }
-        let start = self.block.bytes().len();
-        append(&mut self.block, Stamp { seq: self.replica.position().seq + 1, time_ns: self.time_ns, epoch: FIRST });
-        let frame = SequencedFrame::read(&self.block.bytes()[start..]).expect("the frame was just written");
-        self.replica.apply(&frame).expect("the frame continues the log");
-        append_rows(&frame, self.replica.events(), &mut self.rows);
-        self.eventless.extend(eventless_command(&frame, self.replica.events()));
+        let Self { replica, writer, time_ns, .. } = self;
+        writer.reserve(FRAME_BYTES_MAX, replica);
+        replica.end_block(writer.position());
+        let stamp = Stamp { seq: replica.position().seq + 1, time_ns: *time_ns, epoch: FIRST };
+        writer.append(
+            |block| append(block, stamp),
+            |frame| {
+                replica.apply(frame).expect("the frame continues the log");
+                replica.events()
+            },
+        );
     }
 
     fn seal(&mut self) {
-        if !self.block.is_empty() {
-            let last = self.replica.log_position();
-            let hash = self.block.seal(last.index + 1, FIRST.into(), &last.hash);
-            self.replica.end_block(LogPosition { index: last.index + 1, hash });
-            let record = Record { rows: &self.rows, eventless: &self.eventless, commands: &[], epoch: FIRST };
-            self.ledger.apply(record, Some(&self.replica));
-            self.rows.clear();
-            self.eventless.clear();
-            self.blocks.push(self.block.bytes().to_vec());
-            self.block.clear();
-        }
+        self.writer.seal(&self.replica);
+        self.replica.end_block(self.writer.position());
     }
 }

@@ -54,11 +54,16 @@ impl Replica {
 
     /// Like [`Replica::save_with_ledger`], given the snapshot of its engine.
     pub fn save_around(&self, cluster: &ClusterId, engine: &[u8], ledger: Option<&[u8]>) -> Vec<u8> {
+        self.save_at(self.log, cluster, engine, ledger)
+    }
+
+    /// Like [`Replica::save_around`], for a log with the same frames in other blocks, the last of which is `log`.
+    pub fn save_at(&self, log: LogPosition, cluster: &ClusterId, engine: &[u8], ledger: Option<&[u8]>) -> Vec<u8> {
         let mut writer = Writer::new(MAGIC, format_version(self.engine.logic_version()));
         writer.section(POSITION, |out| {
             out.bytes(cluster);
-            out.u64(self.log.index);
-            out.bytes(&self.log.hash);
+            out.u64(log.index);
+            out.bytes(&log.hash);
             out.u64(self.position.seq);
             out.i64(self.position.time_ns);
             out.u32(self.position.epoch);

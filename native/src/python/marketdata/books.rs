@@ -53,7 +53,7 @@ type Decimal = (i64, i8);
 
 impl Books {
     /// Runs a short operation on the books. Releases the GIL only if their lock is contended.
-    pub(super) fn with<T: Send>(&self, py: Python<'_>, work: impl FnOnce(&mut FeedBooks) -> T + Send) -> T {
+    pub fn with<T: Send>(&self, py: Python<'_>, work: impl FnOnce(&mut FeedBooks) -> T + Send) -> T {
         match self.0.try_lock().ok() {
             Some(mut feed) => work(&mut feed),
             None => self.detached(py, work),

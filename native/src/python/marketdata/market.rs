@@ -77,7 +77,7 @@ impl Market {
             let message = format!("event {index} of seq {seq} contradicts the public book ({error:?}): report it");
             return Err(Error { seq, ..Error::new(Code::BadBlock, message) });
         }
-        for (position, message) in builder.on_block_end(|instrument| indication(replica, instrument)) {
+        for (position, message) in builder.on_block_end(|instrument| Indication::of(replica.engine(), instrument)) {
             packets.push(position, message);
         }
         packets.end_packet(); // no packet spans blocks, so a snapshot falls on a packet boundary
@@ -185,7 +185,7 @@ impl MarketHandle {
                 let message = format!("the books after seq {seq} cannot be published ({error:?}): report it");
                 Error { seq, ..Error::new(Code::BadBlock, message) }
             })?;
-            builder.on_block_end(|instrument| indication(replica, instrument));
+            builder.on_block_end(|instrument| Indication::of(replica.engine(), instrument));
             let packets = Packetizer::resumed(feed, 1, builder.book().listings().len() as u32);
             Ok(Self::of(builder, packets))
         })
@@ -256,12 +256,6 @@ pub fn find_packets<'py>(py: Python<'py>, data: Buffer<'_, u8>, from_number: u64
     let found: Vec<_> =
         py.detach(|| Packet::split(data).filter(|found| is_wanted(&found.1)).map(|found| found.0).collect());
     bounds(py, &found)
-}
-
-/// The indicative uncross, from the engine, which alone knows the hidden quantities and the orders that are due.
-fn indication(replica: &Replica, instrument: u32) -> Option<Indication> {
-    let found = replica.engine().indicative(instrument)?;
-    Some(Indication { price: found.price, volume: found.volume, surplus: found.surplus })
 }
 
 fn packets<'py>(py: Python<'py>, data: &[u8], packets: &[PacketBounds]) -> Packets<'py> {

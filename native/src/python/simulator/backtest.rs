@@ -3,15 +3,18 @@
 use super::host::Host;
 use crate::python::buffer::row_bytes;
 use crate::python::importing::PlayerHandle;
+use crate::python::marketdata::Books;
 use crate::python::replica::ReplicaHandle;
 use crate::sequencer::replica::{State, new_replica};
 use backtest::{BacktestHost, Settings};
-use dataset::import::log_builder::{LogBuilder, book_tag};
+use dataset::import::log_builder::book_tag;
+use dataset::log_writer::LogWriter;
 use dataset::play::Step;
 use engine::command::Command;
 use pyo3::prelude::*;
 use pyo3::types::PyByteArray;
 use recorder::owners::Owners;
+use sequencer::replica::Replica;
 use sequencer::replica::snapshot::ClusterId;
 use sequencer_io::secret::secret;
 use simulator::actors::recorder::query::visible_funds;
@@ -27,13 +30,16 @@ impl BacktestVenue {
         self.0.with_as(work)
     }
 
-    fn with_result<T>(&self, work: impl FnOnce(&mut LogBuilder) -> T) -> PyResult<T> {
-        Ok(self.with(|host| host.result().map(work))??)
+    fn with_result<T>(&self, work: impl FnOnce(&mut LogWriter, &Replica) -> T) -> PyResult<T> {
+        Ok(self.with(|host| host.result().map(|(log, replica)| work(log, replica)))??)
     }
 }
 
 #[pymethods]
 impl BacktestVenue {
+    #[classattr]
+    const FEED: u64 = backtest::FEED;
+
     #[new]
     fn new(
         py: Python<'_>,
@@ -50,7 +56,7 @@ impl BacktestVenue {
         let (order_latency_ns, market_data_latency_ns) = latencies_ns;
         let settings = Settings { start_ns, order_latency_ns, market_data_latency_ns, sessions, book_tag };
         let spool = Box::new(File::options().read(true).write(true).open(spool)?);
-        let mut host = BacktestHost::new(settings, LogBuilder::new(new_replica(), secret()), spool);
+        let mut host = BacktestHost::new(settings, new_replica(), LogWriter::new(secret()), spool);
         host.steps.extend(terms.into_iter().map(|terms| (0, Step::Listing(Command::DefineInstrument(terms)))));
         let host = Host::new(Box::new(host));
         Ok(PyClassInitializer::from(host.share()).add_subclass(Self(host)))
@@ -66,6 +72,10 @@ impl BacktestVenue {
 
     fn has_reservations(&self) -> PyResult<bool> {
         self.with(|host| host.recorded().services().has_reservations())
+    }
+
+    fn publish(&self, py: Python<'_>, books: &Books, skipped: usize) -> PyResult<Option<usize>> {
+        books.with(py, |books| self.with(|host| host.publish(skipped, |packet| books.receive(0, packet))))
     }
 
     fn needs_blocks(&self) -> PyResult<bool> {
@@ -102,14 +112,14 @@ impl BacktestVenue {
     }
 
     fn take_blocks(&self) -> PyResult<Vec<Vec<u8>>> {
-        self.with_result(|log| std::mem::take(&mut log.blocks))
+        self.with_result(|log, _| std::mem::take(&mut log.blocks))
     }
 
     fn state(&self) -> PyResult<State> {
-        self.with_result(|log| State::of(log.replica(), log.replica().log_position()))
+        self.with_result(|log, replica| State::of(replica, log.position()))
     }
 
     fn snapshot(&self, cluster_id: ClusterId) -> PyResult<Vec<u8>> {
-        self.with_result(|log| log.snapshot(&cluster_id))
+        self.with_result(|log, replica| log.snapshot(replica, &cluster_id))
     }
 }
