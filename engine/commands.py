@@ -15,6 +15,7 @@ from typing import SupportsIndex
 import numpy as np
 from numpy.typing import NDArray
 
+from seriatim._common.fast_init import fast_init
 from seriatim._common.pickles import loads_older_pickles
 from seriatim.engine.accounts import NameAccount
 from seriatim.engine.amounts import DecimalLike, exact_decimal
@@ -83,6 +84,7 @@ _NEW_ORDER, _NO_PREVENTION, _ANY_SIDE = (
 )
 
 
+@fast_init
 @dataclass(frozen=True, slots=True)
 class NewOrder:
     """FIX NewOrderSingle (D). A limit order has a price and a market order has none. The unfilled remainder of a
@@ -126,6 +128,7 @@ class NewOrder:
 
 
 @loads_older_pickles
+@fast_init
 @dataclass(frozen=True, slots=True)
 class CancelOrder:
     """FIX OrderCancelRequest (F): cancels one of the session's live orders.
@@ -146,6 +149,7 @@ class CancelOrder:
         return self.order_id == 0 and self.instrument is None and self.side == _ANY_SIDE
 
 
+@fast_init
 @dataclass(frozen=True, slots=True)
 class ReduceOrder:
     """Reduces a live order by `quantity` lots, keeping its priority. Reducing by the whole remainder or more cancels
@@ -157,6 +161,7 @@ class ReduceOrder:
 
 
 @loads_older_pickles
+@fast_init
 @dataclass(frozen=True, slots=True)
 class ReplaceOrder:
     """FIX OrderCancelReplaceRequest (G): sets a new price and total quantity, including the filled quantity. Priority

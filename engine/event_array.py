@@ -8,7 +8,7 @@ from numpy.typing import NDArray
 
 from seriatim.engine.client_events import ClientEvent
 from seriatim.engine.event_columns import columns_of, sources_of
-from seriatim.engine.event_rows import EVENT, ColumnName, EventRow, client_event_of, event_values
+from seriatim.engine.event_rows import EVENT, ColumnName, EventRow, read_events
 from seriatim.engine.events import EventKind
 from seriatim.engine.fill_fees import fee_column
 
@@ -104,7 +104,7 @@ class EventArray(np.ndarray):
 
     def typed(self) -> list[ClientEvent]:
         """Return the events as objects, for `match`. Raises `ArrayError` for a row that this release does not know."""
-        return list(map(client_event_of, event_values(self)))
+        return read_events(self)
 
     def of_kind(self, kind: EventKind, *more: EventKind) -> "EventArray":
         """Return a copy of the events of these kinds, in order."""

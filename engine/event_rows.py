@@ -3,13 +3,16 @@
 import struct
 from collections import namedtuple
 from collections.abc import Callable, Iterator
+from dataclasses import fields
 from decimal import Decimal
+from enum import EnumType
 from functools import cache
-from typing import TYPE_CHECKING, Any, Literal, TypeAlias
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple, TypeAlias, cast
 
 import numpy as np
 from numpy.typing import NDArray
 
+from seriatim._core.engine import EventDecoder
 from seriatim.engine.client_events import ClientEvent, EventsMissed, Outcome, SessionClosed
 from seriatim.engine.commands import NO_PRICE, Instrument
 from seriatim.engine.errors import ArrayError
@@ -39,20 +42,13 @@ from seriatim.engine.fill_fees import fee_of, fee_terms
 from seriatim.engine.stamp import stamped
 from seriatim.engine.values import check_rows, is_output_buffer
 from seriatim.schemas import (
-    CancelReason,
     DefineInstrument,
     ExecInst,
     Liquidity,
-    MassCancelResponse,
     MissedReason,
-    OrdType,
     OutcomeKind,
     RejectReason,
-    SelfTradePrevention,
-    SessionEnd,
     Side,
-    TimeInForce,
-    TradingPhase,
 )
 
 ColumnName: TypeAlias = Literal[
@@ -139,21 +135,10 @@ def event_values(rows: NDArray[np.void]) -> Iterator[EventValues]:
     return map(EventValues._make, rows.tolist())
 
 
-def unpack_event(row: bytearray) -> EventValues:
-    """Read the bytes of one row, at a fraction of the cost of an array."""
-    return EventValues._make(_ROW.unpack_from(row))
-
-
 @cache
 def _member(kind: Any, value: int) -> Any:
     """An enum's member. Calling the enum each time would double the time of a conversion."""
     return kind(value)
-
-
-def _accepted(r: EventValues) -> Accepted:
-    price = None if r.price == NO_PRICE else r.price
-    enums = _member(Side, r.side), _member(OrdType, r.ord_type), _member(TimeInForce, r.time_in_force)
-    return Accepted(r.order_id, r.cl_ord_id, price, r.quantity, r.session, r.instrument, r.account, *enums)
 
 
 def _fees(r: EventValues) -> tuple[Decimal | None, Decimal | None]:
@@ -171,69 +156,12 @@ def _filled(r: EventValues) -> Filled:
     return Filled(own, visible_contra, r.price, r.quantity, r.instrument, side, liquidity, trade_id, *_fees(r))
 
 
-def _reduced(r: EventValues) -> Reduced:
-    ids = r.order_id, r.cl_ord_id
-    return Reduced(*ids, r.quantity, r.leaves, r.session, r.instrument, _member(CancelReason, r.reason))
-
-
-def _cancelled(r: EventValues) -> Cancelled:
-    return Cancelled(r.order_id, r.cl_ord_id, r.quantity, r.session, r.instrument, _member(CancelReason, r.reason))
-
-
-def _replaced(r: EventValues) -> Replaced:
-    ids = r.order_id, r.cl_ord_id, r.orig_cl_ord_id
-    return Replaced(*ids, r.price, r.quantity, r.leaves, r.session, r.instrument, bool(r.priority_kept))
-
-
-def _accepted_extended(r: EventValues) -> AcceptedExtended:
-    price = None if r.price == NO_PRICE else r.price
-    enums = _member(Side, r.side), _member(OrdType, r.ord_type), _member(TimeInForce, r.time_in_force)
-    return AcceptedExtended(
-        *(r.order_id, r.cl_ord_id, price, r.quantity, r.session, r.instrument, r.account, *enums),
-        stop_price=r.contra_order_id or None,
-        display_quantity=r.contra_leaves or None,
-        minimum_quantity=r.contra_cl_ord_id or None,
-        expire_time_ns=r.orig_cl_ord_id or None,
-        self_trade_group=r.contra_session,
-        post_only=bool(r.template_id & _POST_ONLY),
-        self_trade_prevention=_member(SelfTradePrevention, r.reason),
-    )
-
-
 def _busted(r: EventValues) -> TradeBusted:
     own = BustedParty(r.order_id, r.cl_ord_id, r.session)
     contra = BustedParty(r.contra_order_id, r.contra_cl_ord_id, r.contra_session) if r.contra_order_id else None
     return TradeBusted(
         r.orig_cl_ord_id, own, contra, r.price, r.quantity, r.instrument, _member(Side, r.side), *_fees(r)
     )
-
-
-_DECODERS: dict[int, Callable[[EventValues], Event]] = {
-    EventKind.ACCEPTED: _accepted,
-    EventKind.REJECTED: lambda r: Rejected(r.cl_ord_id, r.session, r.template_id, _member(RejectReason, r.reason)),
-    EventKind.FILLED: _filled,
-    EventKind.REDUCED: _reduced,
-    EventKind.CANCELLED: _cancelled,
-    EventKind.REPLACED: _replaced,
-    EventKind.MASS_CANCELLED: lambda r: MassCancelled(r.quantity, r.session, _member(MassCancelResponse, r.reason)),
-    EventKind.ACCEPTED_EXTENDED: _accepted_extended,
-    EventKind.TRIGGERED: lambda r: Triggered(r.order_id, r.cl_ord_id, r.session, r.instrument),
-    EventKind.REFRESHED: lambda r: Refreshed(r.order_id, r.cl_ord_id, r.quantity, r.leaves, r.session, r.instrument),
-    EventKind.PHASE_CHANGED: lambda r: PhaseChanged(r.instrument, _member(TradingPhase, r.reason), r.session),
-    EventKind.UNCROSSED: lambda r: Uncrossed(r.instrument, r.price, r.quantity, r.session),
-    EventKind.ADMINISTERED: lambda r: Administered(r.template_id, r.account, r.session),
-    EventKind.TRADE_BUSTED: _busted,
-}
-
-
-def events_of(rows: NDArray[np.void], terms: Callable[[int], Instrument]) -> list[Event]:
-    """Convert `EVENT` rows to event objects. `terms` looks up an instrument by id, as rows do not hold its terms."""
-    events: list[Event] = []
-    for row in event_values(rows):
-        is_definition = row.kind == EventKind.INSTRUMENT_DEFINED
-        event = InstrumentDefined(terms(row.instrument), row.session) if is_definition else _DECODERS[row.kind](row)
-        events.append(stamped(event, (row.seq, row.time_ns, row.number)))
-    return events
 
 
 def outcome_of(r: EventValues) -> Outcome:
@@ -244,23 +172,104 @@ def outcome_of(r: EventValues) -> Outcome:
     return Outcome(r.number, executed, r.seq, r.time_ns, r.order_id, r.cl_ord_id, r.quantity, reason, kind)
 
 
-_CLIENT_DECODERS: dict[int, Callable[[EventValues], Any]] = _DECODERS | {
+class _Field(NamedTuple):
+    """Where an event object's field is in a row. `format` is that of `struct`."""
+
+    name: str
+    offset: int
+    format: str
+    absent: int | None
+    """The value that stands for None."""
+    choices: dict[int, object] | None
+    """The object for each valid value of the column's first byte."""
+
+
+def _layout(kind: Any, **columns: str) -> tuple[type, list[_Field]]:
+    """Map each field of an event class to a column, by default that of the same name."""
+
+    def describe(name: str, annotation: Any) -> _Field:
+        dtype, offset = cast("Any", _COLUMNS.fields)[columns.get(name, name)]
+        absent = (NO_PRICE if name == "price" else 0) if annotation == int | None else None
+        choices: dict[int, object] | None = None
+        if annotation is bool:
+            mask = _POST_ONLY if name == "post_only" else 255
+            choices = {byte: bool(byte & mask) for byte in range(256)}
+        elif isinstance(annotation, EnumType):
+            choices = {int(member): member for member in list[Any](annotation)}
+        return _Field(name, offset, dtype.char, absent, choices)
+
+    return kind, [describe(field.name, field.type) for field in fields(kind)]
+
+
+_decode_flat = EventDecoder(
+    {
+        EventKind.ACCEPTED: _layout(Accepted),
+        EventKind.REJECTED: _layout(Rejected),
+        EventKind.REDUCED: _layout(Reduced),
+        EventKind.CANCELLED: _layout(Cancelled),
+        EventKind.REPLACED: _layout(Replaced),
+        EventKind.MASS_CANCELLED: _layout(MassCancelled, affected="quantity", response="reason"),
+        EventKind.ACCEPTED_EXTENDED: _layout(
+            AcceptedExtended,
+            stop_price="contra_order_id",
+            display_quantity="contra_leaves",
+            minimum_quantity="contra_cl_ord_id",
+            expire_time_ns="orig_cl_ord_id",
+            self_trade_group="contra_session",
+            post_only="template_id",
+            self_trade_prevention="reason",
+        ),
+        EventKind.TRIGGERED: _layout(Triggered),
+        EventKind.REFRESHED: _layout(Refreshed, shown="quantity"),
+        EventKind.PHASE_CHANGED: _layout(PhaseChanged, phase="reason"),
+        EventKind.UNCROSSED: _layout(Uncrossed, volume="quantity"),
+        EventKind.ADMINISTERED: _layout(Administered, id="account"),
+        EventKind.SESSION_CLOSED: _layout(SessionClosed, end="reason"),
+        EventKind.EVENTS_MISSED: _layout(EventsMissed, count="quantity"),
+    }
+).decode
+"""Converts the kinds that have one column for each field. `_DECODERS` has the others."""
+_DECODERS: dict[int, Callable[[EventValues], Any]] = {
+    EventKind.FILLED: _filled,
+    EventKind.TRADE_BUSTED: _busted,
     EventKind.INSTRUMENT_DEFINED: lambda r: Administered(DefineInstrument.TEMPLATE_ID, r.instrument, r.session),
-    EventKind.SESSION_CLOSED: lambda r: SessionClosed(r.session, SessionEnd(r.reason)),
-    EventKind.EVENTS_MISSED: lambda r: EventsMissed(r.quantity, r.session, MissedReason(r.reason)),
 }
 
 
-def client_event_of(row: EventValues) -> ClientEvent:
-    """Convert a row that a client received. Raises `ArrayError` if its kind or an enum value is unknown."""
+def read_event(row: bytes | bytearray) -> ClientEvent:
+    """Convert the bytes of a row that a client received. Raises `ArrayError` for an unknown kind or enum value."""
     try:
-        if row.kind == EventKind.OUTCOME:
-            return outcome_of(row)
-        return stamped(_CLIENT_DECODERS[row.kind](row), (row.seq, row.time_ns, row.number))
+        if (event := _decode_flat(row)) is not None:
+            return event
+        r = EventValues._make(_ROW.unpack(row))
+        if r.kind == EventKind.OUTCOME:
+            return outcome_of(r)
+        return stamped(_DECODERS[r.kind](r), (r.seq, r.time_ns, r.number))
     except (KeyError, ValueError) as error:
+        r = EventValues._make(_ROW.unpack(row))
         raise ArrayError(
-            f"the row of kind {row.kind} at seq {row.seq} is not an event that this release knows; upgrade the client"
+            f"the row of kind {r.kind} at seq {r.seq} is not an event that this release knows; upgrade the client"
         ) from error
+
+
+def read_events(rows: NDArray[np.void]) -> list[ClientEvent]:
+    """Like `read_event`, for each row of an `EVENT` array."""
+    data, size = np.asarray(rows, EVENT).tobytes(), EVENT.itemsize
+    return [read_event(data[start : start + size]) for start in range(0, len(data), size)]
+
+
+def client_event_of(row: EventValues) -> ClientEvent:
+    """Like `read_event`, for a named tuple."""
+    return read_event(_ROW.pack(*row))
+
+
+def events_of(rows: NDArray[np.void], terms: Callable[[int], Instrument]) -> list[Event]:
+    """Convert `EVENT` rows to event objects. `terms` looks up an instrument by id, as rows do not hold its terms."""
+    events = cast("list[Any]", read_events(rows))
+    for index in np.flatnonzero(rows["kind"] == EventKind.INSTRUMENT_DEFINED).tolist():
+        ack = events[index]
+        events[index] = stamped(InstrumentDefined(terms(ack.id), ack.session), (ack.seq, ack.time_ns, ack.number))
+    return events
 
 
 def _row_text(row: EventRow) -> str:
@@ -269,8 +278,6 @@ def _row_text(row: EventRow) -> str:
     number_and_seq = " ".join(f"{name}={row[name]}" for name in ("number", "seq") if row[name])
     if kind == EventKind.INSTRUMENT_DEFINED:
         text = f"InstrumentDefined instrument={row['instrument']} session={row['session']}"
-    elif kind in _DECODERS:
-        text = event_text(_DECODERS[kind](EventValues(*row.tolist())))
     elif kind == EventKind.OUTCOME:
         text = (
             f"Outcome {OutcomeKind(int(row['outcome'])).name} order_id={row['order_id']} cl_ord_id={row['cl_ord_id']}"
@@ -279,6 +286,8 @@ def _row_text(row: EventRow) -> str:
         text = f"SessionClosed session={row['session']}"
     elif kind == EventKind.EVENTS_MISSED:
         text = f"EventsMissed {MissedReason(int(row['reason'])).name} count={row['quantity']} session={row['session']}"
+    elif kind in list(EventKind):
+        text = event_text(cast("Event", read_event(row.tobytes())))
     else:
         return np.void.__str__(row)
     return f"{text} {number_and_seq}".rstrip()

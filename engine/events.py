@@ -4,6 +4,7 @@ from dataclasses import dataclass
 from decimal import Decimal
 from enum import IntEnum
 
+from seriatim._common.fast_init import fast_init
 from seriatim._common.pickles import loads_older_pickles
 from seriatim.engine.commands import Instrument
 from seriatim.engine.stamp import Stamped
@@ -73,6 +74,7 @@ class Rejected(Stamped):
     reason: RejectReason
 
 
+@fast_init
 @dataclass(frozen=True, slots=True)
 class Party:
     """A party to a trade; `leaves` is its remainder after the trade."""
@@ -84,6 +86,7 @@ class Party:
 
 
 @loads_older_pickles
+@fast_init
 @dataclass(frozen=True, slots=True)
 class Filled(Stamped):
     """A trade at the resting order's price or the auction price. In an engine's own events `contra` is the maker, or

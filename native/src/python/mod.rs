@@ -40,6 +40,7 @@ mod services;
 mod session_index;
 mod settings;
 mod simulator;
+mod slots;
 mod statements;
 mod tables;
 mod tls;

@@ -1,11 +1,37 @@
+from collections.abc import Mapping, Sequence
 from typing import Any, Self, final
 
 from numpy.typing import NDArray
 from typing_extensions import Buffer
 
-__all__ = ["LOGIC_VERSION", "Engine", "apply_to_order_states", "downgrade_events", "encode_command", "measure_clock"]
+__all__ = [
+    "LOGIC_VERSION",
+    "Engine",
+    "EventDecoder",
+    "Slots",
+    "apply_to_order_states",
+    "downgrade_events",
+    "encode_command",
+    "measure_clock",
+]
 
 LOGIC_VERSION: int
+
+@final
+class Slots:
+    """Some of a class's `__slots__`."""
+
+    def __new__(cls, kind: type, names: Sequence[str]) -> Self: ...
+    def fill(self, instance: object, values: tuple[object, ...], /) -> None:
+        """Set each of the slots, even if the class is frozen."""
+
+@final
+class EventDecoder:
+    """Creates event objects. `kinds` has the class of each kind, and the column of each of its fields."""
+
+    def __new__(cls, kinds: Mapping[int, tuple[type, Sequence[object]]]) -> Self: ...
+    def decode(self, row: Buffer, /) -> Any:
+        """Return the event of an EVENT row, or None for another kind. Raises ValueError for an invalid value."""
 
 @final
 class Engine:

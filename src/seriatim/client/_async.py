@@ -36,7 +36,7 @@ from seriatim.client._session_orders import live_orders
 from seriatim.client._waiters import SEND, Lane, Waiters
 from seriatim.config import check_time
 from seriatim.engine import Balance, ClientEvent, Customer, EventArray, Funds
-from seriatim.engine.event_rows import client_event_of, unpack_event
+from seriatim.engine.event_rows import read_event
 from seriatim.errors import Disconnected, OutcomeUnknown, SessionEnded
 
 NEXT_EVENT = Lane("events", math.inf)
@@ -88,7 +88,7 @@ class AsyncClient(BaseClient):
                 if not self._waiters.completes_at_once(request):
                     await self._waiters.wait(request, NEXT_EVENT)
                 if row := request.finish():
-                    return client_event_of(unpack_event(row))
+                    return read_event(row)
             except BaseException as error:
                 request.cancel()
                 is_closed = isinstance(error, Disconnected) and self._session.is_closed

@@ -31,7 +31,7 @@ def with_origin(
 
 
 def encode(message: AnyCommand, key: str | bytes | None, key_life_s: float | None, next_in: int | None) -> bytes:
-    """The SBE bytes of a command with its origin. The native client calls this for all but valid `NewOrder`s."""
+    """The SBE bytes of a command with its origin. The native client calls this for the rarer commands."""
     return body_of(with_origin(message, key, key_life_s, next_in))
 
 

@@ -1,4 +1,4 @@
-"""The native encoder of a `NewOrder` matches the Python encoder, and falls back to Python for invalid input."""
+"""The native encoder of orders and cancels matches the Python encoder, and falls back to Python for invalid input."""
 
 import numpy as np
 import pytest
@@ -7,7 +7,7 @@ from hypothesis import strategies as st
 
 from seriatim._core.client import encode_order
 from seriatim.client._origin import encode
-from seriatim.engine import NewOrder, Side
+from seriatim.engine import CancelOrder, NewOrder, Side
 
 EDGE_VALUES = st.sampled_from(
     [None, True, False, 1.5, "1", np.int64(3), -1, 255, 2**32, 2**63 - 1, -(2**63), 2**63, 2**64]
@@ -31,6 +31,19 @@ def test_both_encoders_give_the_same_bytes(valid, odd, key, key_life_s, next_in)
     order = NewOrder(**{"cl_ord_id": 7, "instrument": 1, "side": Side.BUY, "quantity": 3} | valid | odd)
     if (native := encode_order(order, key, key_life_s, next_in)) is not None:
         assert native == encode(order, key, key_life_s, next_in)
+
+
+@given(
+    fields=st.dictionaries(st.sampled_from(["orig_cl_ord_id", "order_id", "instrument", "side"]), SMALL | EDGE_VALUES),
+    key=st.none() | st.just("cancel 4711"),
+)
+def test_both_encoders_give_the_same_bytes_for_a_cancel(fields, key):
+    if (native := encode_order(cancel := CancelOrder(**fields), key, None, None)) is not None:
+        assert native == encode(cancel, key, None, None)
+
+
+def test_a_plain_cancel_is_encoded_natively():
+    assert encode_order(CancelOrder(7), None, None, None) == encode(CancelOrder(7), None, None, None)
 
 
 def test_plain_extended_and_keyed_orders_are_encoded_natively():

@@ -1,20 +1,21 @@
-//! Encodes a command for sending. A `NewOrder` is read straight from its slots: after a pause, when the caches are
-//! cold, Python's encoder takes longer than the node does. Anything unusual falls back to Python's encoder,
-//! which has better error messages.
+//! Encodes a command for sending. A `NewOrder` or a plain `CancelOrder` is read straight from its slots: after a pause,
+//! when the caches are cold, Python's encoder takes longer than the node does. Anything unusual falls back to Python's
+//! encoder, which has better error messages.
 
 use crate::python::callback::call_python;
+use crate::python::slots::Slots;
 use client::publish::{binary_key, text_key};
 use engine::message;
 use engine::rows::{CommandRow, NO_PRICE, encode_command};
 use messages::exec_inst::ExecInst;
+use messages::optional_side::OptionalSide;
 use messages::ord_type::OrdType;
 use messages::self_trade_prevention::SelfTradePrevention;
 use messages::side::Side;
 use messages::time_in_force::TimeInForce;
-use pyo3::intern;
 use pyo3::prelude::*;
 use pyo3::sync::PyOnceLock;
-use pyo3::types::{PyBool, PyBytes, PyInt, PyString, PyType};
+use pyo3::types::{PyBool, PyBytes, PyInt, PyString};
 use std::ops::Deref;
 
 /// Space for an extended order and its `Origin`.
@@ -61,12 +62,8 @@ impl Body {
 
     #[inline]
     fn of_order(order: &Bound<PyAny>, origin: OriginArguments) -> Option<Self> {
-        static NEW_ORDER: PyOnceLock<Py<PyType>> = PyOnceLock::new();
-        if !order.is_exact_instance(NEW_ORDER.import(order.py(), "seriatim.engine", "NewOrder").ok()?) {
-            return None;
-        }
         let mut bytes = [0; ORDER_BYTES_MAX];
-        let length = write_order(order, &mut bytes)?;
+        let length = write_order(order, &mut bytes).or_else(|| write_cancel(order, &mut bytes))?;
         let origin_length = write_origin(origin, &mut bytes[length..])?;
         Some(Self::Order(bytes, length + origin_length))
     }
@@ -88,29 +85,50 @@ fn member<T: From<u8> + Into<u8> + Copy>(value: u8) -> Option<T> {
     Some(T::from(value)).filter(|member| (*member).into() == value)
 }
 
+/// Binds each field of a command to a variable of the same name. Returns `None` for an object of another class.
+macro_rules! let_fields {
+    ($class:literal { $($name:ident),* } = $command:expr) => {
+        static SLOTS: PyOnceLock<Slots> = PyOnceLock::new();
+        let import = || Slots::import($command.py(), "seriatim.engine", $class, &[$(stringify!($name)),*]);
+        let slots = SLOTS.get_or_try_init($command.py(), import).ok()?;
+        let command = slots.instance($command).filter(|_| $command.is_exact_instance(slots.class($command.py())))?;
+        let mut values = (0..).map(|index| command.get(index));
+        $(let $name = &values.next()??;)*
+    };
+}
+
+#[inline]
+fn write_cancel(cancel: &Bound<PyAny>, buffer: &mut [u8]) -> Option<usize> {
+    let_fields!("CancelOrder" { orig_cl_ord_id, order_id, instrument, side } = cancel);
+    let is_plain =
+        integer::<u64>(order_id)? == 0 && instrument.is_none() && integer::<u8>(side)? == OptionalSide::Both as u8;
+    let kind = messages::cancel_order_codec::SBE_TEMPLATE_ID as u8;
+    let row = CommandRow { kind, orig_cl_ord_id: integer(orig_cl_ord_id)?, ..CommandRow::default() };
+    is_plain.then(|| encode_command(&row, buffer))
+}
+
 #[inline]
 fn write_order(order: &Bound<PyAny>, buffer: &mut [u8]) -> Option<usize> {
-    macro_rules! field {
-        ($name:literal) => {
-            &order.getattr(intern!(order.py(), $name)).ok()?
-        };
-    }
+    let_fields!("NewOrder" {
+        cl_ord_id, instrument, side, quantity, price, ord_type, time_in_force, account, stop_price, display_quantity,
+        minimum_quantity, expire_time_ns, self_trade_group, post_only, self_trade_prevention
+    } = order);
     let row = CommandRow {
         kind: messages::new_order_codec::SBE_TEMPLATE_ID as u8,
-        side: integer(field!("side"))?,
-        ord_type: integer(field!("ord_type"))?,
-        time_in_force: integer(field!("time_in_force"))?,
-        instrument: integer(field!("instrument"))?,
-        account: integer(field!("account"))?,
-        cl_ord_id: integer(field!("cl_ord_id"))?,
-        price: optional(field!("price"))?.unwrap_or(NO_PRICE),
-        quantity: integer(field!("quantity"))?,
+        side: integer(side)?,
+        ord_type: integer(ord_type)?,
+        time_in_force: integer(time_in_force)?,
+        instrument: integer(instrument)?,
+        account: integer(account)?,
+        cl_ord_id: integer(cl_ord_id)?,
+        price: optional(price)?.unwrap_or(NO_PRICE),
+        quantity: integer(quantity)?,
         ..CommandRow::default()
     };
-    let (stop_price, expire_time_ns) = (optional(field!("stop_price"))?, optional(field!("expire_time_ns"))?);
-    let (display, minimum) = (optional(field!("display_quantity"))?, optional(field!("minimum_quantity"))?);
-    let (group, prevention) = (integer(field!("self_trade_group"))?, integer::<u8>(field!("self_trade_prevention"))?);
-    let post_only = field!("post_only").cast::<PyBool>().ok()?.is_true();
+    let (stop_price, expire_time_ns) = (optional(stop_price)?, optional(expire_time_ns)?);
+    let (display, minimum) = (optional(display_quantity)?, optional(minimum_quantity)?);
+    let (group, prevention) = (integer(self_trade_group)?, integer::<u8>(self_trade_prevention)?);
+    let post_only = post_only.cast::<PyBool>().ok()?.is_true();
     if [stop_price, expire_time_ns, display, minimum] == [None; 4] && (group, prevention, post_only) == (0, 0, false) {
         return Some(encode_command(&row, buffer));
     }

@@ -1,6 +1,7 @@
 //! `seriatim._core.engine`: the matching engine without a bus.
 
 pub mod class;
+mod event_objects;
 mod executor;
 pub mod order_state;
 
@@ -20,6 +21,10 @@ pub mod engine {
 
     #[pymodule_export]
     use super::class::EngineHandle;
+    #[pymodule_export]
+    use super::event_objects::EventDecoder;
+    #[pymodule_export]
+    use crate::python::slots::Slots;
 
     #[pymodule_export]
     const LOGIC_VERSION: u32 = engine::LOGIC_VERSION;
