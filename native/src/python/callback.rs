@@ -5,7 +5,7 @@
 
 use pyo3::ffi::{self, PyObject};
 use pyo3::prelude::*;
-use pyo3::types::PyTuple;
+use pyo3::types::{PyString, PyTuple};
 use pyo3::{BoundObject, IntoPyObjectExt};
 
 type CallObject = unsafe extern "C" fn(*mut PyObject, *mut PyObject) -> *mut PyObject;
@@ -37,6 +37,15 @@ pub fn call_python<'py>(
         std::mem::forget(guard);
         Bound::from_owned_ptr_or_err(function.py(), result)
     }
+}
+
+/// Returns `object.name(*arguments)`.
+pub fn call_method<'py>(
+    object: &Bound<'py, PyAny>,
+    name: &Bound<'py, PyString>,
+    arguments: impl IntoPyObject<'py, Target = PyTuple>,
+) -> PyResult<Bound<'py, PyAny>> {
+    call_python(&object.getattr(name)?, arguments)
 }
 
 /// Returns `module.name(*arguments)`.

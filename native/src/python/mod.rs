@@ -20,6 +20,7 @@ pub mod error;
 mod fix;
 mod follower;
 mod formats;
+mod gil_cell;
 mod http_market;
 mod http_orders;
 mod http_server;

@@ -1,3 +1,4 @@
+import asyncio
 from collections.abc import Sequence
 from typing import Any, Final, Generic, Literal, Self, TypedDict, TypeVar, final, type_check_only
 
@@ -8,12 +9,12 @@ from seriatim._transport.read_values import MessageFields, Position, StateFields
 
 __all__ = [
     "Batch",
+    "Lanes",
     "Link",
     "PacedLoad",
     "Read",
     "Request",
     "Session",
-    "WokenReads",
     "acknowledged",
     "encode_order",
     "load_link",
@@ -97,8 +98,6 @@ class Read(Generic[_T_co]):
         """Return the next output, or raise the error that follows the last one."""
     def wait(self, timeout_s: float) -> bool:
         """Block until the read is ready or `Link.wake` is called, and return `is_ready`."""
-    def set_waker(self, woken: WokenReads) -> None:
-        """Add the id to `woken` once, when the read is ready."""
     def status(self) -> tuple[int, str, bool, int | None, bytes]:
         """The fields of a stream's `StreamStatus`."""
     def acknowledge(self, seq: int, is_new: bool) -> None:
@@ -107,10 +106,39 @@ class Read(Generic[_T_co]):
     def close(self) -> None: ...
 
 @final
-class WokenReads:
-    def __new__(cls) -> Self: ...
-    def take(self) -> list[int]:
-        """Remove and return the ids of the reads that have become ready."""
+class Lanes:
+    """The requests and reads that tasks await on one link. Only the thread of `loop` may use it."""
+
+    @property
+    def loop(self) -> asyncio.AbstractEventLoop | None: ...
+    @property
+    def has_waits(self) -> bool: ...
+    @property
+    def steps(self) -> int:
+        """The number of times that a waiting request was checked."""
+    def bind(self, event_loop: asyncio.AbstractEventLoop) -> None:
+        """Serve another loop, and cancel the requests of the tasks that the earlier one will never resume."""
+    def completes_at_once(self, request: Request, /) -> bool:
+        """Step a request that is in no lane, unless the task must yield, wait for its turn, or `bind` first."""
+    def may_continue(self, is_complete: bool) -> bool:
+        """True if a request is complete, and its task need not yield to the loop yet."""
+    def join(self, request: Request, lane: tuple[str, float | None]) -> None: ...
+    def step(self, request: Request) -> bool:
+        """Like `Request.step`, but an unsent command waits for the earlier ones."""
+    def suspend(self, request: Request, future: asyncio.Future[Any]) -> None:
+        """Have a check complete the future when the request is complete or has failed."""
+    def leave(self, request: Request) -> None: ...
+    def join_read(self, read: Read[Any], future: asyncio.Future[Any]) -> None:
+        """Have a check complete the future when the read is ready."""
+    def leave_read(self, read: Read[Any]) -> None: ...
+    def arm(self) -> None:
+        """Make the link's descriptor readable when something arrives or a request times out."""
+    def check(self) -> None:
+        """Wake the tasks that can continue, and arm the descriptor for the others."""
+    def wake_finished(self) -> None: ...
+    def wake_reads(self) -> None: ...
+    def wake_all(self) -> None:
+        """Check every request, after the link was closed."""
 
 @final
 class Batch:
@@ -227,11 +255,10 @@ class Link:
     def wake(self, read: Read[Any]) -> None:
         """End a read's wait, and make the descriptor readable."""
     def prefer_recorder(self, channel: str) -> None: ...
+    def lanes(self) -> Lanes: ...
     def fileno(self) -> int: ...
     def clear(self) -> None:
         """Reset the readiness of `fileno()`."""
-    def arm(self, requests: list[Request]) -> bool:
-        """Make the descriptor readable when something arrives or a request times out. Check them once more."""
 
 def acknowledged(response: bytes) -> tuple[int, bool]:
     """Read the events of a message's `call`. Returns its seq, and False if an earlier command may have published it.
@@ -239,7 +266,7 @@ def acknowledged(response: bytes) -> tuple[int, bool]:
     """
 
 def encode_order(order: object, key: object, key_life_s: object, next_in: object) -> bytes | None:
-    """Encode a `NewOrder` as `Session.command` does. Returns None if the order needs the Python encoder."""
+    """Encode a command as `Session.command` does. Returns None if it needs the Python encoder."""
 
 def load_session(
     session: Session,

@@ -8,7 +8,6 @@ from pathlib import Path
 import pytest
 
 from seriatim.client import AsyncClient, Client
-from seriatim.client._waiters import Waiters
 from seriatim.errors import Disconnected, LogLost
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import flow, instrument, order, small_node, suspended
@@ -24,21 +23,19 @@ def node(journal: Path, aeron_dir: str) -> Iterator[SupervisedNode]:
 
 
 @pytest.mark.system
-def test_waiter_checks_are_coalesced_when_many_tasks_end_together(
-    node: SupervisedNode, monkeypatch: pytest.MonkeyPatch
-):
-    checks, wake_finished = [], Waiters.wake_finished
-    monkeypatch.setattr(Waiters, "wake_finished", lambda waiters: checks.append(1) or wake_finished(waiters))
-
+def test_waiter_checks_are_coalesced_when_many_tasks_end_together(node: SupervisedNode):
     async def run() -> None:
         async with AsyncClient(node.client_config(timeout_s=TIMEOUT_S)) as client:
             tasks = [asyncio.ensure_future(client.wait(10 * TIMEOUT_S)) for _ in range(500)]
             await asyncio.sleep(0)
-            checks.clear()
+            loop, callbacks = asyncio.get_running_loop(), []
+            loop.call_soon = lambda *call, call_soon=loop.call_soon, **options: (
+                callbacks.append(call[0]) or call_soon(*call, **options)
+            )
             for task in tasks:
                 task.cancel()
             await asyncio.wait(tasks)
-            assert len(checks) < 20
+            assert 0 < callbacks.count(client._waiters._lanes.check) < 10
 
     asyncio.run(run())
 

@@ -10,7 +10,6 @@ from pathlib import Path
 import pytest
 
 from seriatim.client import AsyncClient, Client, Link, administer, administer_async
-from seriatim.client._waiters import Waiters
 from seriatim.config import IPC
 from seriatim.engine import CancelOrder, EventKind
 from seriatim.errors import CommandRejected, ConcurrentUse, Disconnected, OutcomeUnknown
@@ -49,18 +48,15 @@ def test_a_second_event_loop_is_refused_until_the_first_has_ended(venue: Supervi
     asyncio.run(client.close())
 
 
-def test_a_check_does_not_visit_every_waiting_task(venue: SupervisedNode, monkeypatch: pytest.MonkeyPatch):
-    steps, step = [], Waiters._step
-    monkeypatch.setattr(Waiters, "_step", lambda waiters, request: steps.append(1) or step(waiters, request))
-
+def test_a_check_does_not_visit_every_waiting_task(venue: SupervisedNode):
     async def run() -> None:
         async with AsyncClient(venue.client_config(timeout_s=TIMEOUT_S)) as client:
             with suspended(venue):
                 calls = asyncio.gather(*(client.call(CancelOrder(number)) for number in range(1, 101)))
                 await asyncio.sleep(0)
-                steps.clear()
-                client._waiters.wake_finished()
-                assert len(steps) == 1
+                steps = (lanes := client._waiters._lanes).steps
+                lanes.wake_finished()
+                assert lanes.steps == steps + 1
             assert [events["cl_ord_id"].item() for events in await calls] == list(range(1, 101))
 
     asyncio.run(run())

@@ -1,5 +1,6 @@
 //! Python's `Link` class, which manages a connection and polls its sessions for readiness.
 
+use super::lanes::Lanes;
 use super::read::Read;
 use super::request::Request;
 use super::session::Session;
@@ -10,7 +11,7 @@ use client::directory::Addresses;
 use client::error::Error;
 use client::link::Slot;
 use client::transport::Endpoint;
-use client::wait::{Goal, READ_CHECK_NS};
+use client::wait::{Goal, READ_CHECK_NS, Wait};
 use client_io::shared::{Guard, SharedLink};
 use client_io::transport::Channels;
 use pyo3::exceptions::PyValueError;
@@ -117,6 +118,13 @@ impl Link {
     pub fn shared(&self) -> SharedLink {
         self.0.link.clone()
     }
+
+    /// Makes the descriptor readable when something arrives or a wait times out. Check the waits once more afterwards.
+    pub(super) fn arm(&self, waits: &[Wait]) -> PyResult<()> {
+        self.0.with(|link, now_ns| {
+            Ok(_ = link.arm(waits.iter().map(|wait| wait.recheck_ns(now_ns)).min().unwrap_or(i64::MAX), now_ns))
+        })
+    }
 }
 
 #[pymethods]
@@ -193,6 +201,10 @@ impl Link {
         self.0.with(|link, _| Ok(link.slots().filter(|slot| link.session(*slot).has_failed()).collect()))
     }
 
+    fn lanes(this: Py<Self>) -> Lanes {
+        Lanes::new(this)
+    }
+
     fn fileno(&self) -> PyResult<i32> {
         self.0.with(|link, now_ns| {
             let fd = if link.is_open() { link.fd() } else { Err(Error::NotConnected) };
@@ -202,7 +214,7 @@ impl Link {
         })
     }
 
-    fn clear(&self) -> PyResult<()> {
+    pub(super) fn clear(&self) -> PyResult<()> {
         self.0.with(|link, _| {
             link.clear();
             link.read_changes().inspect(|changes| self.0.seen_read_changes.store(*changes, Ordering::Relaxed));
@@ -239,13 +251,6 @@ impl Link {
         self.0.with(|link, _| {
             link.prefer_recorder(channel);
             Ok(())
-        })
-    }
-
-    fn arm(&self, requests: Vec<PyRef<Request>>) -> PyResult<bool> {
-        self.0.with(|link, now_ns| {
-            let timeouts_ns = requests.iter().filter_map(|request| Some(request.wait?.recheck_ns(now_ns)));
-            Ok(link.arm(timeouts_ns.min().unwrap_or(i64::MAX), now_ns))
         })
     }
 

@@ -1,6 +1,7 @@
 //! `seriatim._core.client`: the client's state machine. Python adds only types, argument checks and asyncio.
 
 mod batch;
+mod lanes;
 pub mod link;
 mod load;
 pub(super) mod order;
@@ -30,6 +31,8 @@ pub mod client {
     #[pymodule_export]
     use super::batch::Batch;
     #[pymodule_export]
+    use super::lanes::Lanes;
+    #[pymodule_export]
     use super::link::Link;
     #[pymodule_export]
     use super::load::{PacedLoad, load_link, load_messages, load_session};
@@ -37,8 +40,6 @@ pub mod client {
     use super::order::encode_order;
     #[pymodule_export]
     use super::read::Read;
-    #[pymodule_export]
-    use super::read_values::WokenReads;
     #[pymodule_export]
     use super::request::Request;
     #[pymodule_export]

@@ -5,7 +5,7 @@
 use super::request::SIGNAL_INTERVAL_NS;
 use super::{Handle, Link, raise};
 use crate::python::bus::SelectionHandle;
-use crate::python::client::read_values::{Form, StartPosition, WokenReads, output_to_python, raise_read_error};
+use crate::python::client::read_values::{Form, StartPosition, output_to_python, raise_read_error};
 use client::reader::{self, Content, Freshness, Output, ReadId, Subscriber};
 use client::wait::{Goal, Wait};
 use pyo3::exceptions::PyValueError;
@@ -134,13 +134,6 @@ impl Read {
         self.handle.with(|link, _| Ok(link.is_read_ready(self.id)))
     }
 
-    fn set_waker(&self, woken: &WokenReads) -> PyResult<()> {
-        self.handle.with(|link, _| {
-            link.set_waker(self.id, woken.waker(self.id));
-            Ok(())
-        })
-    }
-
     fn status(&self) -> PyResult<StatusFields> {
         let status = self.handle.with(|link, _| Ok(link.stream_status(self.id).unwrap_or_default()))?;
         Ok((status.end_seq, status.channel, status.is_served, status.caught_up_seq, status.journal))
@@ -160,6 +153,15 @@ impl Read {
 
     fn close(&self) {
         _ = self.handle.link.lock().map(|mut link| link.end_read(self.id));
+    }
+}
+
+impl Read {
+    pub(super) fn set_waker(&self, waker: std::task::Waker) -> PyResult<()> {
+        self.handle.with(|link, _| {
+            link.set_waker(self.id, waker);
+            Ok(())
+        })
     }
 }
 

@@ -72,8 +72,8 @@ pub fn raise_read_error(error: ReadError) -> PyErr {
     }
 }
 
+/// The ids of the reads that have become ready.
 #[derive(Default)]
-#[pyclass(frozen, module = "seriatim._core.client")]
 pub struct WokenReads(Arc<Mutex<Vec<ReadId>>>);
 
 struct QueueWaker(Arc<Mutex<Vec<ReadId>>>, ReadId);
@@ -88,16 +88,8 @@ impl WokenReads {
     pub fn waker(&self, id: ReadId) -> Waker {
         Arc::new(QueueWaker(Arc::clone(&self.0), id)).into()
     }
-}
 
-#[pymethods]
-impl WokenReads {
-    #[new]
-    fn new() -> Self {
-        Self::default()
-    }
-
-    fn take(&self) -> Vec<ReadId> {
+    pub fn take(&self) -> Vec<ReadId> {
         std::mem::take(&mut lock(&self.0))
     }
 }

@@ -3,7 +3,8 @@
 //! Events stay in the session's queue until [`Request::finish`], which keeps a reference to them. If an exception such
 //! as `KeyboardInterrupt` is raised before the caller has the result, [`Request::cancel`] puts them back.
 //!
-//! The simulator compiles this file, `batch.rs`, `read.rs` and `session.rs` too, with its own `Handle` and `Guard`.
+//! The simulator compiles this file, `batch.rs`, `lanes.rs`, `read.rs` and `session.rs` too, with its own `Handle`,
+//! `Guard` and `Link`.
 
 use super::order::Body;
 use super::session::OwnedSlot;
@@ -52,7 +53,7 @@ pub struct Request {
     next_step: NextStep,
     /// The command's number; 0 until it is sent.
     #[pyo3(get)]
-    number: u64,
+    pub(super) number: u64,
     taken: Option<(Py<PyByteArray>, Vec<Position>)>,
 }
 
@@ -213,7 +214,7 @@ impl Request {
 
 #[pymethods]
 impl Request {
-    fn step(&mut self, py: Python) -> PyResult<bool> {
+    pub(super) fn step(&mut self, py: Python) -> PyResult<bool> {
         let is_unsent = matches!(self.next_step, NextStep::Send { .. });
         if !self.try_step(py)?
             && is_unsent
@@ -263,7 +264,7 @@ impl Request {
         Ok(Some(rows))
     }
 
-    fn cancel(&mut self, py: Python) {
+    pub(super) fn cancel(&mut self, py: Python) {
         self.wait = None;
         self.release();
         let (Some((rows, positions)), Some(session)) = (self.taken.take(), &self.session) else { return };

@@ -95,6 +95,11 @@ thread_local! {
     static CLOCK: Cell<Object> = const { Cell::new(null_mut()) };
 }
 
+/// Identifies this thread's clock; 0 for the real one.
+pub fn clock_id() -> usize {
+    CLOCK.get().addr()
+}
+
 /// True while this thread runs a program in virtual time.
 pub fn is_virtual() -> bool {
     !CLOCK.get().is_null()

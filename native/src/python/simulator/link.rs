@@ -5,6 +5,8 @@
 
 #[path = "../client/batch.rs"]
 mod batch;
+#[path = "../client/lanes.rs"]
+mod lanes;
 #[path = "../client/read.rs"]
 mod read;
 #[path = "../client/request.rs"]
@@ -22,10 +24,10 @@ use client::error::Error;
 use client::link::QUIET_INTERVAL_NS;
 use client::transport::Endpoint;
 use client::wait::{READ_CHECK_NS, Wait};
+use lanes::Lanes;
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use read::Read;
-use request::Request;
 use sequencer::client::missed::LastEvent;
 use session::Session;
 use simulator::environment::transport::{SimulatedConnection as Connection, SimulatedLink};
@@ -59,7 +61,7 @@ struct Guard<'a>(MutexGuard<'a, Owned<Option<Running>>>, usize);
 
 impl Handle {
     fn with<T>(&self, work: impl FnOnce(&mut Guard, i64) -> Result<T, Error>) -> PyResult<T> {
-        if self.link.has_alarm.swap(false, Ordering::Relaxed) {
+        if self.link.has_alarm.load(Ordering::Relaxed) && self.link.has_alarm.swap(false, Ordering::Relaxed) {
             Python::attach(|py| self.on_alarm.call0(py).map(drop))?;
         }
         if self.link.deferred_wait_ns.load(Ordering::Relaxed) > 0 {
@@ -176,6 +178,17 @@ impl DerefMut for Guard<'_> {
 #[pyclass(frozen, module = "seriatim._core.simulator")]
 pub struct Link(Arc<Handle>);
 
+impl Link {
+    fn arm(&self, waits: &[Wait]) -> PyResult<()> {
+        self.0.with(|link, now_ns| {
+            let timeout_ns = waits.iter().map(|wait| wait.recheck_ns(now_ns)).min().unwrap_or(i64::MAX);
+            let Running { host, poller, .. } = link.running();
+            poller.arm(&mut **host, self.0.link.client, timeout_ns);
+            Ok(())
+        })
+    }
+}
+
 #[pymethods]
 impl Link {
     #[classattr]
@@ -219,21 +232,16 @@ impl Link {
         Ok(Session::new(&self.0, slot))
     }
 
+    fn lanes(this: Py<Self>) -> Lanes {
+        Lanes::new(this)
+    }
+
     fn fileno(&self) -> i64 {
         FIRST_CLIENT + self.0.link.client as i64
     }
 
     fn clear(&self) -> PyResult<()> {
         self.0.link.host.with(|it| it.poller.disarm(self.0.link.client))
-    }
-
-    fn arm(&self, requests: Vec<PyRef<Request>>) -> PyResult<bool> {
-        self.0.with(|link, now_ns| {
-            let timeouts_ns = requests.iter().filter_map(|request| Some(request.wait?.recheck_ns(now_ns)));
-            let Running { host, poller, .. } = link.running();
-            poller.arm(&mut **host, self.0.link.client, timeouts_ns.min().unwrap_or(i64::MAX));
-            Ok(true)
-        })
     }
 
     fn watch_stream(&self, stream: &Read) -> PyResult<()> {
