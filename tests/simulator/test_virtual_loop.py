@@ -78,7 +78,7 @@ async def test_equal_timers_fire_in_order_and_cancelled_ones_are_freed():
         loop.call_later(1, fired.append, number)
     for _ in range(10_000):
         loop.call_later(9, fired.append, None).cancel()
-    assert len(loop._timers) < 2_000
+    assert loop._timer_count < 2_000
     await asyncio.sleep(10)
     assert fired == list(range(50))
 

@@ -1,6 +1,8 @@
 """The event loop in virtual time under the less common uses of asyncio, and beside other libraries."""
 
 import asyncio
+import gc
+import math
 import os
 import queue
 import socket
@@ -8,6 +10,7 @@ import ssl
 import sys
 import time
 import uuid
+import weakref
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from contextvars import ContextVar
 
@@ -211,3 +214,47 @@ def test_each_run_sees_the_context_of_its_caller():
 @pytest.mark.seriatim(timing="fast")
 async def test_fast_timing_leaves_a_test_on_the_loop_of_another_plugin(simulated_venue):
     assert await asyncio.to_thread(int) == simulated_venue.check().live_orders
+
+
+@pytest.mark.usefixtures("simulated_venue")
+@pytest.mark.parametrize("is_debug", [False, True])
+async def test_handles_are_those_of_asyncio(is_debug):
+    loop, calls, errors = asyncio.get_running_loop(), [], []
+    loop.set_debug(is_debug)
+    loop.set_exception_handler(lambda _, context: errors.append(context))
+    VARIABLE.set("scheduled")
+    soon = loop.call_soon(lambda *arguments: calls.append((VARIABLE.get(), *arguments)), 1, 2, 3)
+    later, failing = loop.call_later(2, calls.append, "later"), loop.call_later(1, divmod, 1, 0)
+    loop.call_soon(calls.append, "cancelled").cancel()
+    loop.call_later(math.inf, calls.append, "never")
+    VARIABLE.set("changed")
+    assert (type(soon), type(later), later.when()) == (asyncio.Handle, asyncio.TimerHandle, loop.time() + 2)
+    assert ("created at" in repr(soon)) == is_debug
+    await asyncio.sleep(3)
+    assert calls == [("scheduled", 1, 2, 3), "later"]
+    assert [(type(each["exception"]), each["handle"]) for each in errors] == [(ZeroDivisionError, failing)]
+    with pytest.raises(ValueError, match="NaN"):
+        loop.call_later(math.nan, print)
+
+
+def test_a_finalizer_may_schedule_a_callback_and_a_closed_loop_is_freed():
+    class Finalized:
+        def __del__(self):
+            asyncio.get_running_loop().call_soon(calls.append, "finalized")
+
+    async def program():
+        loop = asyncio.get_running_loop()
+        for _ in range(2_000):
+            timer = loop.call_later(9, print)
+            timer.cancel()
+            timer._repr = Finalized()  # lives as long as the loop keeps the timer
+        del timer
+        loop.call_later(99, print, loop)
+        await asyncio.sleep(10)
+        return weakref.ref(loop)
+
+    calls = []
+    loop = run(program())
+    assert len(calls) == 2_000
+    gc.collect()
+    assert loop() is None

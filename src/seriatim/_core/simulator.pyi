@@ -1,10 +1,12 @@
+import asyncio
 from collections.abc import Callable, Sequence
+from contextvars import Context
 from typing import Any, Final, Self, TypeAlias, final
 
 import numpy as np
 from typing_extensions import Buffer, disjoint_base
 
-from seriatim._core.client import Read, Request, Session
+from seriatim._core.client import Lanes, Read, Session
 from seriatim._core.fix import Request as FixRequest
 from seriatim._core.importing import Player
 from seriatim._core.marketdata import Books, _Take
@@ -17,6 +19,7 @@ __all__ = [
     "Link",
     "QueueReader",
     "Run",
+    "Scheduler",
     "Venue",
     "count_names",
     "fault_names",
@@ -64,6 +67,49 @@ class Host:
     def block_count(self) -> int: ...
     def blocks(self, skipped: int, count_max: int | None = None) -> list[bytes]:
         """The committed blocks after the first `skipped`."""
+
+@disjoint_base
+class Scheduler:
+    """The native base class of `seriatim.simulator.loop.scheduler.Scheduler`, whose other methods it calls."""
+
+    NEVER_NS: Final[int]
+    SPINS_MAX: Final[int]
+    SPIN_NS: Final[int]
+    UNTIMED_S_MAX: Final[int]
+    _spins: int
+    _hangs_at_ns: int | None
+
+    def __new__(cls, host: Host, *_args: Any, **_options: Any) -> Self: ...
+    @property
+    def boot_ns(self) -> int:
+        """The time at which the monotonic clock was 0."""
+    @property
+    def _awaited_blocks(self) -> int | None: ...
+    @property
+    def _timer_count(self) -> int: ...
+    def get_debug(self) -> bool: ...
+    def call_soon(self, callback: Any, *args: Any, context: Context | None = None) -> asyncio.Handle: ...
+    def call_later(
+        self, delay: float, callback: Any, *args: Any, context: Context | None = None
+    ) -> asyncio.TimerHandle: ...
+    def call_at_ns(
+        self, time_ns: int, callback: Any, *args: Any, context: Context | None = None
+    ) -> asyncio.TimerHandle:
+        """Like `call_at`, in nanoseconds since the Unix epoch."""
+    def log_grown(self, blocks: int) -> asyncio.Future[None]:
+        """Return a future that is done once the log has more than this many blocks, or perhaps earlier."""
+    def wake_log_waiters(self) -> None:
+        """End the waits of `log_grown`."""
+    def wake_log_waiters_after(self, delay_ns: int) -> None:
+        """End those waits after this delay at the latest. Unlike a timer, this does not hide a program that hangs."""
+    @staticmethod
+    def after(start_ns: int, seconds: float) -> int:
+        """Add a delay. A positive one always advances the time."""
+    def _poll(self, until_ns: int, blocks: int | None) -> int:
+        """Let some time pass, schedule the callbacks of the ready descriptors, and return the time."""
+    def _turn(self, until_ns: int) -> None:
+        """Poll, and run the callbacks that are ready then."""
+    def _run_once(self) -> None: ...
 
 @final
 class Venue(Host):
@@ -123,6 +169,9 @@ class BacktestVenue(Host):
     `latencies_ns` are those of orders and of market data. `spool` is an empty file, which may be unlinked afterwards.
     """
 
+    FEED: Final[int]
+    """The id of its feed."""
+
     def __new__(
         cls, last_state: Replica, instruments: Sequence[int], start_ns: int, latencies_ns: tuple[int, int], spool: str
     ) -> Self: ...
@@ -131,6 +180,10 @@ class BacktestVenue(Host):
     def orders(self, session: int) -> tuple[bytearray, int]:
         """A session's LIVE_ORDER rows, and the last event that they reflect."""
     def has_reservations(self) -> bool: ...
+    def publish(self, books: Books, skipped: int) -> int | None:
+        """Apply the packets of the blocks after the first `skipped`, and return `block_count()`. Returns None, and
+        applies nothing, if some of them are no longer kept.
+        """
     def needs_blocks(self) -> bool: ...
     def feed(self, player: Player) -> None:
         """Take the player's steps."""
@@ -164,11 +217,11 @@ class Link:
     def is_on_fallback(self) -> bool: ...
     @property
     def is_connected(self) -> bool: ...
+    def lanes(self) -> Lanes: ...
     def fileno(self) -> int: ...
     def clear(self) -> None: ...
     def watch_stream(self, stream: Read[Any]) -> None: ...
     def wake(self, read: Read[Any]) -> None: ...
-    def arm(self, requests: Sequence[Request]) -> bool: ...
     def open(self) -> bool: ...
     def close(self) -> None: ...
     def session(self, claim: object, last_event: tuple[int, int] | None) -> Session: ...

@@ -75,7 +75,7 @@ impl Host {
         lock(&self.0).0 = None;
     }
 
-    fn now_ns(&self) -> PyResult<i64> {
+    pub(super) fn now_ns(&self) -> PyResult<i64> {
         self.with(|it| it.host.now_ns())
     }
 
@@ -92,7 +92,7 @@ impl Host {
         })
     }
 
-    fn poll(&self, until_ns: i64, blocks: Option<usize>) -> PyResult<(Vec<i64>, i64, bool)> {
+    pub(super) fn poll(&self, until_ns: i64, blocks: Option<usize>) -> PyResult<(Vec<i64>, i64, bool)> {
         let result = self.with(|Running { host, poller, .. }| {
             let ready = poller.poll(&mut **host, until_ns, blocks, STEPS_PER_SLICE);
             check_invariants(&**host).map(|()| (ready, host.now_ns(), host.is_alarm_due()))

@@ -4,8 +4,10 @@ mod backtest;
 pub(super) mod clock;
 mod feed;
 mod fix;
+mod handle;
 mod host;
 mod link;
+mod scheduler;
 mod venue;
 
 use super::call::{detached, lock};
@@ -31,6 +33,8 @@ pub mod simulator {
     use super::host::Host;
     #[pymodule_export]
     use super::link::Link;
+    #[pymodule_export]
+    use super::scheduler::Scheduler;
     #[pymodule_export]
     use super::venue::Venue;
     #[pymodule_export]
