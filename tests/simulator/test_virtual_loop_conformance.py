@@ -18,9 +18,9 @@ import anyio
 import numpy as np
 import pytest
 
-from seriatim import Client
-from seriatim.engine import COMMAND, NewOrder, Side
-from seriatim.errors import NotSimulated
+from seriatim import AsyncClient, Client
+from seriatim.engine import COMMAND, CancelOrder, NewOrder, Side
+from seriatim.errors import ConcurrentUse, NotSimulated
 from seriatim.simulator import SimulatedVenue
 from seriatim.simulator.loop import scheduler, tasks
 
@@ -258,3 +258,11 @@ def test_a_finalizer_may_schedule_a_callback_and_a_closed_loop_is_freed():
     assert len(calls) == 2_000
     gc.collect()
     assert loop() is None
+
+
+@pytest.mark.usefixtures("simulated_venue")
+async def test_the_client_of_a_suspended_loop_is_refused():
+    async with AsyncClient() as client:
+        await client.submit(CancelOrder(1))
+        with pytest.raises(ConcurrentUse):
+            run(client.submit(CancelOrder(2)))
