@@ -8,20 +8,24 @@ from tempfile import NamedTemporaryFile
 
 from seriatim._common.log import Log
 from seriatim._core.importing import Player
-from seriatim._core.simulator import BacktestVenue
+from seriatim._core.simulator import BacktestVenue, EarlierDay
 from seriatim.dataset.identity import current_ids, instruments_at
 from seriatim.dataset.importing.new_journal import NewJournal
 from seriatim.dataset.playing.targets import Target
 from seriatim.dataset.source import JournalRange
-from seriatim.dataset.times import format_time
+from seriatim.dataset.times import SECOND_NS, format_time
 from seriatim.engine import InstrumentTable, TradingPhase
 from seriatim.engine.reasons import reject_text
-from seriatim.errors import ConfigError
+from seriatim.errors import ConfigError, PositionGone
 from seriatim.journal import JournalFailed, JournalFull
 from seriatim.journal.system.disk_space import NO_SPACE
 from seriatim.sequencer.replica import State, read_state
 
 log = Log("seriatim.backtest")
+
+DAY_NS = 86_400 * SECOND_NS
+EARLIER_DAYS = 1, 7
+"""How far back to look for the beginning of the trading day, at first and at most. A venue may never close."""
 
 
 class RecordedVenue:
@@ -57,6 +61,8 @@ class RecordedVenue:
             self.host = BacktestVenue(last.release(), early, start_ns, latencies_ns, spool.name)
         stack.callback(self.host.close)
         self._player = Player({each: Target(each, TradingPhase.CONTINUOUS) for each in ids}, first_seq)
+        if source.has_since:
+            self.host.carry_over(_earlier_day(unwatched, first_seq, set(ids)), self._player)
         self._failure: BaseException | None = None
         self.on_alarm()
         self.host.start()
@@ -126,6 +132,28 @@ class RecordedVenue:
         self.host.close()  # free its memory before the snapshot is loaded for verification
         self._journal.add_last_snapshot(data, state)
         return state
+
+
+def _earlier_day(source: JournalRange, first_seq: int, ids: set[int]) -> EarlierDay:
+    """Follow the recording from before the beginning of the trading day up to `first_seq`."""
+    whole_days = (source.time_of(first_seq) - source.start_ns) // DAY_NS  # an import's days keep its time of day
+    for days in EARLIER_DAYS:
+        if whole_days <= days:
+            break
+        from_seq = source.seq_at(format_time(source.start_ns + (whole_days - days) * DAY_NS - 1)) + 1
+        with suppress(PositionGone):  # the oldest snapshot is later
+            day = _follow(source, from_seq, first_seq, ids)
+            if day.is_complete or days == EARLIER_DAYS[-1]:
+                return day
+    return _follow(source, 0, first_seq, ids)
+
+
+def _follow(source: JournalRange, from_seq: int, end_seq: int, ids: set[int]) -> EarlierDay:
+    with source.with_seqs(from_seq, end_seq - 1).replay(from_seq) as (replica, runs):
+        day = EarlierDay(replica.release(), ids)
+        for run in runs:
+            day.apply(replica.release(), run.data)
+    return day
 
 
 def _selected_ids(table: InstrumentTable, symbols: Sequence[str]) -> list[int]:

@@ -24,8 +24,8 @@ use std::hash::{BuildHasher, RandomState};
 pub enum Relation {
     /// Copies of one log: until they differ, every command and event is identical, stamps and ids included.
     Copies,
-    /// Separate logs: seqs, times, ids, gateway fields, probes, last prices without an effect, and the node's commands without
-    /// events do not count.
+    /// Separate logs: seqs, times, ids, gateway fields, probes, last prices without an effect, and the node's
+    /// commands without events do not count.
     Separate,
 }
 

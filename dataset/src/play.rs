@@ -13,6 +13,7 @@ pub mod script;
 mod step;
 mod units;
 
+pub use hours::{DayEnd, Hours};
 pub use player::Player;
 pub use step::{Arrival, Auction, Maker, Message, Owner, Step, Sweep, Trade, is_within, opposite};
 pub use units::Target;

@@ -100,6 +100,20 @@ impl Builder {
         self.keeps_busted_prices = version < BUSTS_CORRECT_PRICES;
     }
 
+    /// Lets an instrument that is listed later start with these statistics, as in a log that begins during the day.
+    pub fn carry_over(&mut self, instrument: u32, statistics: Statistics) {
+        self.days.settled.insert(instrument, statistics);
+    }
+
+    /// Begins a new trading day for every instrument that is not closed, as if it had closed and opened again.
+    pub fn begin_days(&mut self) {
+        for instrument in Vec::from_iter(self.book.listings().iter().map(|listing| listing.instrument)) {
+            if self.days.closed.insert(instrument) {
+                self.begin_day(instrument);
+            }
+        }
+    }
+
     /// Returns the position of the last event processed.
     pub fn position(&self) -> EventPosition {
         self.position
@@ -400,6 +414,9 @@ impl Builder {
         }
         let (symbol, tick_size, lot_size) = (terms.symbol, terms.tick_size, terms.lot_size);
         self.publish(terms.id, Message::InstrumentListed { symbol, tick_size, lot_size })?;
+        if let Some(&carried) = self.days.settled.get(&terms.id) {
+            self.change_statistics(terms.id, |day| *day = carried);
+        }
         match &self.messages[..] {
             [.., (previous, _), (listed, _)] => self.book.link_amended(previous, listed),
             _ => Ok(()),

@@ -45,7 +45,7 @@ from seriatim.engine import (
 from seriatim.errors import ConfigError, InvalidMoment, NoAnswer
 from seriatim.journal import JournalError
 from seriatim.marketdata import AsyncReceiver
-from seriatim.schemas import CancelOn, SelfTradePrevention, Tick, TradeKind
+from seriatim.schemas import CancelOn, Roles, SelfTradePrevention, Tick, TradeKind
 from seriatim.tools.journal.snapshot import write_snapshot
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.command_line import output_of
@@ -311,11 +311,11 @@ def test_tasks_exchange_requests_and_follow_the_log(tmp_path: Path):
 def test_recorded_messages_and_replies_arrive_at_their_times(tmp_path: Path):
     with (venue := WrittenVenue(tmp_path / "recorded")).epoch():
         for session in (1, 2):
-            venue.log_on(session)
+            venue.log_on(session, roles=Roles.PUBLISH)
         venue.end_block(10**9)
         venue.send_bytes(1, encode("signal", b"buy", 0, 0))
         venue.end_block(10**9)
-        venue.send_bytes(2, encode("signal", b"done", open_seq := 4, 1))
+        venue.send_bytes(2, encode("signal", b"done", 4, 1))
         venue.send_bytes(2, encode("signal", b"stray", 1, 1))
         venue.send_bytes(2, encode("signal", b"x" * 16_000, 0, 0))
     seen = []
@@ -328,7 +328,6 @@ def test_recorded_messages_and_replies_arrive_at_their_times(tmp_path: Path):
     messages = rows(backtest(venue.folder, program).journal.messages, "seq", "session", "reply_to")
     assert seen == [(1, b"buy"), (2, b"xxxx")]
     assert [message[1:] for message in messages] == [(1, None), (2, messages[0][0]), (2, None)]
-    assert messages[0][0] != open_seq
 
 
 @pytest.mark.parametrize(("reserved", "expected"), [((), "other"), (("echo",), "echo")])

@@ -15,6 +15,7 @@ from seriatim.dataset.playing.playback import Playback
 from seriatim.dataset.playing.targets import find_targets
 from seriatim.dataset.source import JournalRange
 from seriatim.engine import Filled, MassCancel, NewOrder, OrdType, Side, TimeInForce
+from seriatim.marketdata import AsyncReceiver
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.dataset.imported import import_file, save
 
@@ -267,3 +268,34 @@ def test_a_day_order_ends_in_a_market_that_never_closes(tmp_path: Path):
 def test_a_stop_knows_the_last_price_before_since(tmp_path: Path):
     journal = imported(tmp_path, *BOOK, "2 T A 102 1 0", END)
     assert backtested(journal, stop(1, Side.SELL, 5, 103), at_s=20, since="14:30:10") == [(1, 5, 100)]
+
+
+def statistics_at(journal: Path, *moments_s: float, **options: str) -> list:
+    """What a receiver that is there from the start, and one that has just joined, report at each moment."""
+    seen = []
+
+    async def program() -> None:
+        async with AsyncReceiver() as early:
+            for moment_s in moments_s:
+                await asyncio.sleep(START.timestamp() + moment_s - time.time())
+                async with AsyncReceiver() as late:
+                    for feed in early, late:
+                        await feed.poll()
+                        seen.append(feed.statistics(1))
+
+    backtest(journal, program, **options)
+    return seen
+
+
+@pytest.mark.parametrize("day", [0, 1, 4, 10])
+@pytest.mark.parametrize("hours", [(0, 2, 4, 6), (0, 6, 12, 18)], ids=["with nights", "never closed"])
+def test_statistics_include_the_day_before_since(tmp_path: Path, hours: tuple[int, ...], day: int):
+    times_s = [each * DAY_S + hour * 3_600 for each in range(12) for hour in hours]
+    trades = [f"{time_s + 2} T A {101 + index % 7} {index + 1} 0" for index, time_s in enumerate(times_s)]
+    journal = imported(tmp_path, *BOOK, *trades)
+    since_s = day * DAY_S + hours[2] * 3_600 - 60
+    moments_s = since_s + 1, since_s + 120, (day + 1) * DAY_S + 60
+    seen = statistics_at(journal, *moments_s, since=f"{START + timedelta(seconds=since_s)}")
+    assert seen == statistics_at(journal, *moments_s)
+    assert [each.trades for each in seen[::2]] == [2, 3, 1]
+    assert seen[0].volume == 8 * day + 3

@@ -16,7 +16,7 @@ const KEPT_BYTES: usize = 1 << 20;
 const KEPT_BLOCKS: usize = 1 << 16;
 
 pub struct Feed {
-    builder: Builder,
+    pub builder: Builder,
     packets: Packetizer,
     older: Chunk,
     newer: Chunk,

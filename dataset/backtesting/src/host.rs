@@ -1,6 +1,7 @@
 //! The clock of a backtest, and the order of work within an instant.
 
 use crate::clients::Clients;
+use crate::earlier_day::EarlierDay;
 use crate::log::{Log, Spool};
 use crate::node::InstantNode;
 use crate::recorded::RecordedTraders;
@@ -11,6 +12,8 @@ use dataset::log_writer::LogWriter;
 use dataset::play::Step;
 use dataset::play::fills::Venue;
 use engine::rows::LiveOrderRow;
+use marketdata::Builder;
+use marketdata::message::Statistics;
 use sequencer::client::missed::LastEvent;
 use sequencer::replica::Replica;
 use simulator::environment::transport::SimulatedLink;
@@ -55,6 +58,8 @@ pub struct BacktestHost {
     round_trips: u32,
     /// The recorder's violation, as of the last step.
     violation: Option<String>,
+    /// The statistics with which instruments are listed.
+    carried: Vec<(u32, Statistics)>,
 }
 
 impl BacktestHost {
@@ -74,7 +79,20 @@ impl BacktestHost {
             alarm_ns: i64::MAX,
             round_trips: 0,
             violation: None,
+            carried: Vec::new(),
         }
+    }
+
+    /// Lets the feed continue the statistics of the day before the start.
+    pub fn carry_over(&mut self, earlier: &EarlierDay) {
+        self.carried = earlier.statistics();
+        let builder = &mut self.node.log.get_mut().feed.builder;
+        self.carried.iter().for_each(|&(instrument, statistics)| builder.carry_over(instrument, statistics));
+    }
+
+    /// Does the same for another builder, which is going to replay the log.
+    pub fn prepare(&self, builder: &mut Builder) {
+        self.carried.iter().for_each(|&(instrument, statistics)| builder.carry_over(instrument, statistics));
     }
 
     /// Returns true if a step of the next recorded instant, or of the start, may be missing.
@@ -175,6 +193,7 @@ impl Host for BacktestHost {
     }
 
     fn add_client(&mut self, _has_fallback: bool, timeout_ns: i64, reconnect_ns: i64) -> usize {
+        self.traders.admit_program(&mut self.node);
         self.clients.add(timeout_ns, reconnect_ns)
     }
 

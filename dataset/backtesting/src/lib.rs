@@ -6,6 +6,7 @@
 
 mod chunk;
 mod clients;
+mod earlier_day;
 mod feed;
 mod host;
 mod log;
@@ -15,6 +16,7 @@ mod queues;
 mod recorded;
 mod recorder;
 
+pub use earlier_day::EarlierDay;
 pub use feed::FEED;
 pub use host::{BacktestHost, Settings};
 pub use log::Spool;

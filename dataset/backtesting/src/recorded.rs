@@ -7,13 +7,13 @@ use dataset::play::fills::{Depth, Venue};
 use dataset::play::{Auction, Message, Owner, Step, Sweep, Trade, is_within};
 use engine::command::{
     BustTrade, CancelOrder, Command, ExtendedOrder, NewOrder, Optional, ReduceOrder, ReplaceOrder, SetInstrumentRules,
-    Side,
+    Side, TradingPhase,
 };
 use engine::event::{Event, Party};
 use engine::limits::TRADES_KEPT;
 use engine::{ListingStatus, LiveOrder};
 use sequencer::log::publish::Publish;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The session of listings, phases and busts.
 const ADMINISTRATOR: u32 = 1;
@@ -22,13 +22,26 @@ const KEPT_SESSION_IDS: u32 = 256;
 /// A reply is repeated if its request is among this many of the latest messages.
 const REQUESTS_KEPT: usize = 1 << 20;
 
+/// A recorded order in the backtest's venue.
+#[derive(Clone, Copy)]
+struct Entered {
+    owner: Owner,
+    order_id: u64,
+    /// The seq with which it joined its queue.
+    arrival: u64,
+}
+
 /// The recording's traders in the backtest's venue.
 #[derive(Default)]
 pub struct RecordedTraders {
     /// The session for each recorded one.
     sessions: BTreeMap<u32, u32>,
-    /// The owner and the order id here, by recorded order id.
-    orders: BTreeMap<u64, (Owner, u64)>,
+    /// By recorded order id.
+    orders: BTreeMap<u64, Entered>,
+    /// True once the program has a client. Until then, the queues are those of the import.
+    has_program: bool,
+    /// The instruments, sides and prices of the queues in which [`Replay::move_to_front`] has moved an order.
+    reordered: BTreeSet<(u32, u8, i64)>,
     /// The ids of the last command's trades between recorded parties.
     last_trades: Vec<u64>,
     /// By recorded id: the id here of the latest trades that the program has not affected.
@@ -44,6 +57,12 @@ impl RecordedTraders {
     pub fn new(node: &mut InstantNode, sessions: u32, tag: [u8; 16]) -> Self {
         let ids = 1..=sessions.clamp(ADMINISTRATOR, KEPT_SESSION_IDS);
         Self { sessions: ids.filter_map(|id| Some((id, node.log_on(tag)?))).collect(), ..Self::default() }
+    }
+
+    /// Gives the recorded orders their true priority, before the program can join a queue.
+    pub fn admit_program(&mut self, node: &mut InstantNode) {
+        self.has_program = true;
+        Replay { traders: self, node, taken: 0 }.restore_priority();
     }
 
     /// Returns the venue in which they play their steps.
@@ -84,7 +103,10 @@ impl Venue for Replay<'_> {
                 self.traders.orders.remove(&cancel.orig_cl_ord_id);
             }
             Step::Phase(set) if !set.instrument.is_some_and(is_listed) => {}
-            Step::Phase(set) => self.send(ADMINISTRATOR, Command::SetPhase(set)),
+            Step::Phase(set) => {
+                self.send(ADMINISTRATOR, Command::SetPhase(set));
+                self.restore_priority();
+            }
             Step::Report(report, session) => {
                 let session = self.session(session);
                 self.send(session, Command::ReportTrade(report));
@@ -103,9 +125,12 @@ impl Venue for Replay<'_> {
                 }
             }
             Step::Message(message) => self.publish(&message),
-            Step::Sweep(sweep) if self.is_unaffected(&sweep) => sweep.as_recorded().for_each(|step| self.play(step)),
+            Step::Sweep(sweep) if !self.traders.has_program || self.is_unaffected(&sweep) => {
+                sweep.trades.iter().for_each(|trade| self.repeat(trade));
+                sweep.recorded_end().for_each(|step| self.play(step));
+            }
             Step::Sweep(sweep) => sweep.play(self),
-            Step::Trade(trade) if self.move_to_front(&trade) => trade.as_recorded().for_each(|step| self.play(step)),
+            Step::Trade(trade) if !self.traders.has_program && trade.maker.is_some() => self.repeat(&trade),
             Step::Trade(trade) => trade.play(self),
             Step::Auction(auction) => {
                 let Auction { instrument, price, reported, matched } = *auction;
@@ -138,7 +163,7 @@ impl Replay<'_> {
         let mut book = makers(engine, sweep.last().report.instrument, sweep.side);
         let mut first = book.next();
         for (trade, maker) in sweep.trades.iter().filter_map(|trade| Some((trade, trade.maker?))) {
-            let id = self.traders.orders.get(&maker.id).map(|(_, id)| *id);
+            let id = self.traders.orders.get(&maker.id).map(|order| order.order_id);
             match &mut first {
                 Some((_, order)) if Some(order.order_id) == id && order.leaves > trade.report.quantity => {
                     order.leaves -= trade.report.quantity;
@@ -154,33 +179,54 @@ impl Replay<'_> {
         !engine.has_stops() && first.is_none_or(|(price, _)| !limits.any(|limit| is_within(sweep.side, limit, price)))
     }
 
-    /// Moves the orders ahead of a trade's maker to the end of their queue, as the import did, unless the program could
-    /// gain by that. Returns true if the trade can then be matched.
-    fn move_to_front(&mut self, trade: &Trade) -> bool {
-        let (instrument, price) = (trade.report.instrument, trade.report.price);
-        let maker = trade.maker.and_then(|maker| self.live(maker.id)).map(|(_, order)| order);
-        let maker = maker.filter(|order| order.quantity - order.filled >= trade.report.quantity);
-        let Some((maker, side)) = maker.zip(trade.side()) else { return false };
-        if reaches_program(self.node.replica(), instrument, side, price) {
-            return false;
+    /// Repeats a trade as the recording has it.
+    fn repeat(&mut self, trade: &Trade) {
+        if let Some((_, maker)) = trade.maker.and_then(|maker| self.live(maker.id)) {
+            self.move_to_front(&maker, trade.report.price);
         }
-        let engine = self.node.engine();
-        let ahead = engine.queue(instrument, maker.side, price).take_while(|other| other.order_id != maker.order_id);
+        trade.as_recorded().for_each(|step| self.play(step));
+    }
+
+    /// Moves the orders ahead of `maker` to the end of their queue, as the import did.
+    fn move_to_front(&mut self, maker: &LiveOrder, price: i64) {
+        let (engine, LiveOrder { instrument, side, order_id, .. }) = (self.node.engine(), *maker);
+        let ahead = engine.queue(instrument, side, price).take_while(|other| other.order_id != order_id);
         let ahead = Vec::from_iter(ahead.filter_map(|it| Some((it.session, engine.order(it.session, it.cl_ord_id)?))));
-        for (session, LiveOrder { cl_ord_id, quantity, .. }) in ahead {
-            for quantity in [quantity + 1, quantity] {
-                self.send(
-                    session,
-                    Command::Replace(ReplaceOrder { cl_ord_id, orig_cl_ord_id: cl_ord_id, price, quantity }),
-                );
-            }
+        for (session, order) in ahead {
+            self.traders.reordered.insert((instrument, side.into(), price));
+            self.move_to_end(session, &order, price);
         }
-        true
+    }
+
+    /// Undoes those moves once there is a program, as soon as the phase allows a replace.
+    fn restore_priority(&mut self) {
+        let (RecordedTraders { has_program, reordered, .. }, engine) = (&mut *self.traders, self.node.engine());
+        let is_open = |id| !matches!(engine.phase(id), Some(TradingPhase::Halt | TradingPhase::Closed));
+        let due = BTreeSet::from_iter(reordered.extract_if(.., |(id, ..)| *has_program && is_open(*id)));
+        if due.is_empty() {
+            return;
+        }
+        let live = self.traders.orders.iter().filter_map(|(id, entered)| Some((entered.arrival, self.live(*id)?)));
+        let is_due =
+            |order: &LiveOrder| order.price.filter(|&it| due.contains(&(order.instrument, order.side.into(), it)));
+        let queued = live.filter_map(|(arrival, (session, order))| Some((arrival, (session, order, is_due(&order)?))));
+        for (session, order, price) in BTreeMap::from_iter(queued).into_values() {
+            self.move_to_end(session, &order, price);
+        }
+    }
+
+    fn move_to_end(&mut self, session: u32, &LiveOrder { cl_ord_id, quantity, .. }: &LiveOrder, price: i64) {
+        for quantity in [quantity + 1, quantity] {
+            self.send(
+                session,
+                Command::Replace(ReplaceOrder { cl_ord_id, orig_cl_ord_id: cl_ord_id, price, quantity }),
+            );
+        }
     }
 
     /// Returns a recorded order and its session, unless it has left the book.
     fn live(&self, id: u64) -> Option<(u32, LiveOrder)> {
-        let ((session, cl_ord_id), order_id) = *self.traders.orders.get(&id)?;
+        let Entered { owner: (session, cl_ord_id), order_id, .. } = *self.traders.orders.get(&id)?;
         Some((session, self.node.engine().order(session, cl_ord_id).filter(|order| order.order_id == order_id)?))
     }
 
@@ -204,8 +250,13 @@ impl Replay<'_> {
     }
 
     fn track(&mut self, id: u64, owner: Owner) {
-        let order_id = self.node.engine().order_id_of(owner.0, owner.1);
-        self.traders.orders.extend(order_id.map(|order_id| (id, (owner, order_id))));
+        let replica = self.node.replica();
+        let Some(order_id) = replica.engine().order_id_of(owner.0, owner.1) else { return };
+        let arrival = match replica.events() {
+            [Event::Replaced(replaced)] if replaced.priority_kept => self.traders.orders[&id].arrival,
+            _ => replica.position().seq,
+        };
+        self.traders.orders.insert(id, Entered { owner, order_id, arrival });
     }
 
     fn reduce(&mut self, reduce: ReduceOrder, command: fn(ReduceOrder) -> Command) {

@@ -77,7 +77,8 @@ impl Run {
     }
 
     /// Returns the steps that uncross the recorded volume at the recorded price. The participants at that price stay in
-    /// their queues. One order on each side stands for all others, just behind every order that deserves a fill.
+    /// their queues. One order on each side stands for all others, just behind every order that deserves a fill. A
+    /// second, last in the queue, makes up for the lots that another trader has taken from the participants.
     fn matched(&self) -> Vec<Step> {
         let Trade { report, session, .. } = self.trades[0];
         let (instrument, price) = (report.instrument, report.price);
@@ -85,6 +86,7 @@ impl Run {
         let is_collecting = !matches!(self.phase, TradingPhase::Continuous | TradingPhase::Halt);
         let phase = |phase| (!is_collecting).then_some(Step::Phase(SetPhase { instrument: Some(instrument), phase }));
         let (mut steps, mut ends) = (Vec::from_iter(phase(TradingPhase::PreOpen)), Vec::new());
+        let mut unseen_ids = UNSEEN_ID + 1..;
         for side in [Side::Buy, Side::Sell] {
             let mut lots = volume;
             let has_queue = report.price_offset == 0 && self.is_fair_at(side, price, volume);
@@ -98,12 +100,14 @@ impl Run {
             }
             let head = self.heads.of(side).map_or(price, |head| head.price);
             let limit = if side == Side::Buy { head.max(price) + 1 } else { head.min(price) - 1 };
-            let order = unseen_order(instrument, side, limit.clamp(1, PRICE_MAX_TICKS), lots);
-            let cl_ord_id = UNSEEN_ID + u64::from(u8::from(side));
-            let order = NewOrder { cl_ord_id, time_in_force: TimeInForce::GoodTillCancel, ..order };
-            if lots > 0 {
-                steps.push(Step::New(order.into(), (session, cl_ord_id)));
-                ends.push(cl_ord_id);
+            for (limit, lots) in [(limit.clamp(1, PRICE_MAX_TICKS), lots), (price, volume - lots)] {
+                let cl_ord_id = unseen_ids.next().expect("the ids never end");
+                let order = unseen_order(instrument, side, limit, lots);
+                let order = NewOrder { cl_ord_id, time_in_force: TimeInForce::GoodTillCancel, ..order };
+                if lots > 0 {
+                    steps.push(Step::New(order.into(), (session, cl_ord_id)));
+                    ends.push(cl_ord_id);
+                }
             }
         }
         steps.push(Step::LastPrice(SetLastPrice { instrument, price, uncross_quantity: volume }));

@@ -75,11 +75,11 @@ impl Sweep {
         self.makers().filter(|maker| maker.has_ended).for_each(|maker| venue.play(Step::end(maker.id)));
     }
 
-    /// Returns the recording's own steps, which have the same effect if no other trader is involved.
-    pub fn as_recorded(&self) -> impl Iterator<Item = Step> {
+    /// Returns the steps that follow those of [`Trade::as_recorded`], if no other trader is involved.
+    pub fn recorded_end(&self) -> impl Iterator<Item = Step> {
         let last_price = self.last().maker.is_none().then(|| self.last().last_price());
         let remainder = self.remainder.iter().flat_map(|order| order.steps(order.lots));
-        self.trades.iter().flat_map(Trade::as_recorded).chain(last_price).chain(remainder)
+        last_price.into_iter().chain(remainder)
     }
 
     /// Returns the aggressor's last trade.

@@ -1,7 +1,7 @@
 //! What a player must know about an imported journal.
 //!
-//! To keep its book equal to the exchange's, an import sends orders that no trader sent. Each execution gets an order of
-//! its own as the aggressor, and the orders that it passed over are first moved out of its way. These *devices* are
+//! To keep its book equal to the exchange's, an import sends orders that no trader sent. Each execution gets an order
+//! of its own as the aggressor, and the orders that it passed over are first moved out of its way. These *devices* are
 //! not repeated, because they would give other traders a priority that they have not earned.
 
 use super::hours::{DayEnd, Hours};
@@ -20,29 +20,18 @@ type Level = (u32, u8, i64);
 pub struct Import {
     /// The last frame's replace, which the next may undo. Together they move an order to the end of its queue.
     held: Option<Replaced>,
-    /// True if an order was moved for the next execution.
-    has_moved: bool,
     /// The live orders that were moved, which here are still ahead of the others.
     moved: BTreeSet<(Level, u64)>,
     levels: BTreeMap<u64, Level>,
-    hours: Hours,
+    pub hours: Hours,
     /// The instruments that are closed for the night, with the phase in which they open.
     closed: BTreeMap<u32, TradingPhase>,
 }
 
 impl Import {
-    /// The number of frames after which a journal is known to be an import: its epoch and its sessions.
-    pub const OPENING_FRAMES: u64 = 1 + SESSIONS.len() as u64;
-
     /// Returns the state for playing on after `replica`, if its journal is an import.
     pub fn of(replica: &Replica) -> Option<Self> {
-        let has_session = |(id, name): &(u32, &[u8])| {
-            let own = replica.sessions().get(*id).and_then(|session| session.name.as_deref());
-            own.and_then(|own| own.strip_prefix(*name)).is_some_and(|padding| padding.iter().all(|byte| *byte == 0))
-        };
-        let mut import = SESSIONS.iter().all(has_session).then(Self::default)?;
-        import.hours.advance(replica.position().time_ns);
-        Some(import)
+        Hours::of(replica).map(|hours| Self { hours, ..Self::default() })
     }
 
     /// Notes that an order has left its place.
@@ -58,11 +47,10 @@ impl Import {
         }
     }
 
-    /// Returns true if an execution may have passed over an older order.
-    fn is_out_of_turn(&mut self, fill: &Fill) -> bool {
+    /// Returns the moved orders at the price of an execution.
+    pub fn moved_at(&self, fill: &Fill) -> impl Iterator<Item = u64> {
         let level = (fill.instrument, super::opposite(fill.taker_side).into(), fill.price);
-        let mut moved = self.moved.range((level, 0)..=(level, u64::MAX));
-        moved.any(|(_, id)| *id != fill.maker.order_id) | std::mem::take(&mut self.has_moved)
+        self.moved.range((level, 0)..=(level, u64::MAX)).map(|(_, id)| *id)
     }
 }
 
@@ -77,15 +65,13 @@ impl Player {
             let level = (order.instrument, order.side.into(), lowered.price);
             import.moved.insert((level, order.order_id));
             import.levels.insert(order.order_id, level);
-            import.has_moved = true;
             return true;
         }
         self.release_replace();
         match (events, &mut self.import) {
             ([Event::Replaced(replaced)], Some(import)) => import.held = Some(*replaced),
-            ([Event::Accepted(taker), Event::Filled(fill)], Some(import)) if taker.session == TAKER_SESSION => {
-                let is_out_of_turn = import.is_out_of_turn(fill);
-                self.trade(engine, fill, TAKER_SESSION, Some(is_out_of_turn));
+            ([Event::Accepted(taker), Event::Filled(fill)], Some(_)) if taker.session == TAKER_SESSION => {
+                self.trade(engine, fill, TAKER_SESSION);
                 self.end_matching();
             }
             _ => return false,
@@ -125,6 +111,14 @@ impl Player {
             self.set_phase(instrument, phase);
         }
     }
+}
+
+/// Returns true if a journal has the sessions of an import.
+pub fn is_import(replica: &Replica) -> bool {
+    SESSIONS.iter().all(|(id, name)| {
+        let own = replica.sessions().get(*id).and_then(|session| session.name.as_deref());
+        own.and_then(|own| own.strip_prefix(*name)).is_some_and(|padding| padding.iter().all(|byte| *byte == 0))
+    })
 }
 
 fn is_undone(raised: &Replaced, lowered: &Replaced) -> bool {

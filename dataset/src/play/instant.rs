@@ -3,7 +3,7 @@
 use super::auctions;
 use super::step::{Arrival, Step, Sweep, Trade, is_within, opposite};
 use engine::command::{ReduceOrder, SetPhase, Side, TradingPhase};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// A place in the book.
 #[derive(Clone, Copy)]
@@ -49,8 +49,8 @@ impl Execution {
 pub enum Item {
     /// Only in an import.
     Arrival(Arrival),
-    /// A trade. The flag is set if an older order of its maker's price is still there.
-    Trade(Trade, Market, bool),
+    /// A trade, and the older orders of its maker's price that are still there.
+    Trade(Trade, Market, Vec<u64>),
     Execution(Execution, Market),
     /// A change of phase, and the phase before it.
     Phase(SetPhase, TradingPhase),
@@ -60,25 +60,25 @@ pub enum Item {
 /// Turns the items of one timestamp, each with its instrument, into steps.
 pub fn group(items: &mut Vec<(u32, Item)>, mut emit: impl FnMut(Step)) {
     let has_trades = items.iter().any(|(_, item)| matches!(item, Item::Trade(..)));
-    let mut sides = BTreeMap::new();
+    let (mut sides, mut filled) = (BTreeMap::new(), BTreeSet::new());
     if has_trades {
         auctions::collect(items);
         for (instrument, item) in items.iter().rev() {
             let Item::Trade(trade, ..) = item else { continue };
             sides.extend(trade.side().map(|side| (*instrument, side)));
+            filled.extend(trade.maker.filter(|maker| maker.has_ended).map(|maker| maker.id));
         }
     }
     let mut sweeps = Sweeps { open: None, instrument: 0, following: Vec::new(), emit: &mut emit };
     for (instrument, item) in items.drain(..) {
         match item {
             Item::Arrival(order) => sweeps.arrive(instrument, order),
-            Item::Trade(trade, market, is_out_of_turn) => sweeps.trade(
-                instrument,
-                trade,
-                trade.side().or(sides.get(&instrument).copied()),
-                &market,
-                is_out_of_turn,
-            ),
+            Item::Trade(trade, market, older) => {
+                // An exchange may list an aggressor's fills in any order.
+                let is_out_of_turn = older.iter().any(|id| !filled.contains(id));
+                let side = trade.side().or(sides.get(&instrument).copied());
+                sweeps.trade(instrument, trade, side, &market, is_out_of_turn);
+            }
             Item::Execution(execution, _) => execution.steps().for_each(|step| sweeps.step(step)),
             Item::Phase(set, _) => sweeps.step(Step::Phase(set)),
             Item::Step(step) => sweeps.step(step),

@@ -5,6 +5,7 @@
 //! as an expiry or a disconnect, becomes a cancel. A stop order is sent at its recorded trigger time. Whatever other
 //! traders do, a recorded order does not outlive its recorded end.
 
+use super::hours::Hours;
 use super::imports::Import;
 use super::instant::{self, Execution, Heads, Item, Market, Priority};
 use super::step::{Arrival, Maker, Message, Owner, Step, Trade};
@@ -77,6 +78,8 @@ pub struct Player {
     last_reported: BTreeSet<u32>,
     /// `None` unless the journal is an import.
     pub(super) import: Option<Import>,
+    /// An import's hours at the start, if the caller has followed them up to there.
+    pub earlier_hours: Option<Hours>,
     /// The items of the current time, each with its recorded instrument.
     instant: Vec<(u32, Item)>,
     time_ns: i64,
@@ -104,7 +107,7 @@ impl Player {
         if self.first_seq.is_some() {
             return self.start_if_due(replica);
         }
-        if self.import.is_none() && frame.seq <= Import::OPENING_FRAMES {
+        if self.import.is_none() && frame.seq <= Hours::OPENING_FRAMES {
             self.import = Import::of(replica);
         }
         self.advance(frame.time_ns);
@@ -148,6 +151,9 @@ impl Player {
     fn start(&mut self, replica: &Replica) {
         let engine = replica.engine();
         self.import = Import::of(replica);
+        if let Some((import, hours)) = self.import.as_mut().zip(self.earlier_hours) {
+            import.hours = hours;
+        }
         let trades = if self.import.is_some() { engine.recent_trades() } else { Vec::new() };
         let last_prices = BTreeMap::from_iter(trades.iter().map(|trade| (trade.instrument, trade.price)));
         for (instrument, target) in self.targets.clone() {
@@ -211,7 +217,7 @@ impl Player {
                 Event::Triggered(triggered) => self.trigger(triggered.order_id, &mut rest),
                 Event::Replaced(replaced) => self.replace(&replaced, &mut rest),
                 Event::PhaseChanged(change) => self.change_phase(engine, change.instrument, change.phase, rest),
-                Event::Filled(fill) if fill.is_reported() => self.trade(engine, &fill, events[0].session(), None),
+                Event::Filled(fill) if fill.is_reported() => self.trade(engine, &fill, events[0].session()),
                 Event::Uncrossed(auction) => {
                     self.uncross(&auction, &events[0], &mut rest);
                     continue;
@@ -283,12 +289,12 @@ impl Player {
         self.push(instrument, Step::Listing(command));
     }
 
-    /// Notes a reported trade, or with `passed` an import's execution, and whether that passed over an older order.
-    pub(super) fn trade(&mut self, engine: &Engine, fill: &Fill, session: u32, passed: Option<bool>) {
-        let instrument = fill.instrument;
+    /// Notes a reported trade, or an import's execution.
+    pub(super) fn trade(&mut self, engine: &Engine, fill: &Fill, session: u32) {
+        let (instrument, is_execution) = (fill.instrument, !fill.is_reported());
         let Some(target) = self.targets.get(&instrument) else { return };
         let Some(mut report) = target.report(fill) else {
-            self.ended.extend((passed.is_some() && fill.maker.leaves == 0).then_some(fill.maker.order_id));
+            self.ended.extend((is_execution && fill.maker.leaves == 0).then_some(fill.maker.order_id));
             return self.off_grid += 1;
         };
         self.reopen(instrument);
@@ -296,7 +302,8 @@ impl Player {
             self.push(instrument, Step::Report(report, session)); // its price is a guess
             return self.push(instrument, Step::Traded(vec![fill.trade_id]));
         }
-        let maker = passed.map(|_| {
+        let passed = if is_execution { self.passed_over(fill) } else { Vec::new() };
+        let maker = is_execution.then(|| {
             report.kind = TradeKind::Other;
             let (id, taker) = (fill.maker.order_id, (fill.taker.order_id, fill.taker.cl_ord_id));
             Maker { id, has_ended: fill.maker.leaves == 0 && self.forget(id), taker }
@@ -312,7 +319,14 @@ impl Player {
             self.last_reported.insert(instrument);
         }
         let trade = Trade { id: fill.trade_id, report, session, maker, last_price };
-        self.instant.push((instrument, Item::Trade(trade, self.market(engine, instrument), passed == Some(true))));
+        self.instant.push((instrument, Item::Trade(trade, self.market(engine, instrument), passed)));
+    }
+
+    /// Returns the live orders at an execution's price that are older than its maker.
+    fn passed_over(&self, fill: &Fill) -> Vec<u64> {
+        let arrival = |id: u64| self.resting.get(&id).map(|order| order.priority.arrival);
+        let is_older = |id: &u64| arrival(*id).zip(arrival(fill.maker.order_id)).is_some_and(|(it, maker)| it < maker);
+        self.import.iter().flat_map(|import| import.moved_at(fill)).filter(is_older).collect()
     }
 
     /// Notes an order's part in a reported trade.
@@ -492,7 +506,13 @@ impl Player {
                 let shrink = (total > quantity).then(|| ReduceOrder { orig_cl_ord_id: id, quantity: total - quantity });
                 let step = Step::Replace(ReplaceOrder { cl_ord_id: id, orig_cl_ord_id: id, price, quantity }, owner);
                 let lots = target.quantity(leaves - prevented).unwrap_or(quantity);
-                self.arrive(instrument, Arrival { id, side, price, lots, shrink, step }, replaced.price, quantity);
+                let order = Arrival { id, side, price, lots, shrink, step };
+                if replaced.priority_kept {
+                    self.resting.entry(id).and_modify(|resting| resting.total = quantity);
+                    order.steps(lots).for_each(|step| self.push(instrument, step));
+                } else {
+                    self.arrive(instrument, order, replaced.price, quantity);
+                }
             }
             None => {
                 self.cancel(instrument, id, Step::Cancel);

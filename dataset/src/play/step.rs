@@ -110,8 +110,8 @@ impl Trade {
 
     /// Returns the worst price at which an order comes before this trade's resting party, for an aggressor of `side`.
     ///
-    /// Displayed orders come before hidden lots of the same price. An order that the file never showed is older than the
-    /// file, so only a better price comes before it.
+    /// Displayed orders come before hidden lots of the same price. An order that the file never showed is older than
+    /// the file, so only a better price comes before it.
     pub fn reach(&self, side: Side) -> i64 {
         let is_older = self.maker.is_none() && self.report.kind == TradeKind::Other;
         match side {

@@ -1,4 +1,4 @@
-from typing import ClassVar, Protocol, Any, Self, final
+from typing import Any, ClassVar, Protocol, Self, final
 
 from numpy.typing import NDArray
 from typing_extensions import Buffer
@@ -58,7 +58,6 @@ class ItchDecoder:
 
 def itch_message_bytes(kind: int) -> int | None: ...
 
-@final
 class _Session(Protocol):
     """The `Session` of `dataset/src/play/script.rs`."""
 
@@ -66,6 +65,7 @@ class _Session(Protocol):
     def unseen_lots(self) -> int: ...
     def sets_last_prices(self) -> bool: ...
 
+@final
 class Player:
     """Translates a journal from `first_seq` on. `targets` has, by recorded instrument id: the live id, the live phase
     or 0, and the live ticks per tick and lots per lot as fractions.

@@ -9,11 +9,12 @@ from typing_extensions import Buffer, disjoint_base
 from seriatim._core.client import Lanes, Read, Session
 from seriatim._core.fix import Request as FixRequest
 from seriatim._core.importing import Player
-from seriatim._core.marketdata import Books, _Take
+from seriatim._core.marketdata import Books, Market, _Take
 from seriatim._core.replica import Replica, State
 
 __all__ = [
     "BacktestVenue",
+    "EarlierDay",
     "FixGateways",
     "Host",
     "Link",
@@ -164,6 +165,16 @@ class Venue(Host):
         """The newest entries: virtual time, kind, index of the client or member, number and data."""
 
 @final
+class EarlierDay:
+    """Follows a recording from the state of `replica` on, for the statistics of its trading day."""
+
+    def __new__(cls, replica: Replica, instruments: set[int]) -> Self: ...
+    def apply(self, replica: Replica, blocks: Buffer) -> None: ...
+    @property
+    def is_complete(self) -> bool:
+        """True if the day of each of the instruments has begun within those blocks."""
+
+@final
 class BacktestVenue(Host):
     """The venue of a backtest. `instruments` are defined at the start, with the terms of the recorded `last_state`.
     `latencies_ns` are those of orders and of market data. `spool` is an empty file, which may be unlinked afterwards.
@@ -175,6 +186,10 @@ class BacktestVenue(Host):
     def __new__(
         cls, last_state: Replica, instruments: Sequence[int], start_ns: int, latencies_ns: tuple[int, int], spool: str
     ) -> Self: ...
+    def carry_over(self, earlier: EarlierDay, player: Player) -> None:
+        """Let the feed and the player continue that day. Call it before the player gets any block."""
+    def prepare(self, market: Market) -> None:
+        """Let a new market, which is going to replay the log, continue that day too."""
     def funds(self, session: int, all_owners: bool) -> tuple[bytes, dict[bytes, tuple[bytes, bytes]]]:
         """The funds that a session may see, and their owners."""
     def orders(self, session: int) -> tuple[bytearray, int]:

@@ -64,6 +64,8 @@ class Trade:
     ends_order: bool = False
     passed_over: set[int] = field(default_factory=set)
     """The sides on which an order that should have been served first is still there."""
+    older: set[int] = field(default_factory=set)
+    """The orders that were ahead of `order` at its price."""
 
 
 class UnpricedTrade:
@@ -120,6 +122,10 @@ class Recording:
                 else:
                     events += self.apply(pending.pop(0), pending)
                 events += self.resume_if_possible()
+            filled = {event.order for event in events if isinstance(event, Trade) and event.ends_order}
+            for event in events:
+                if isinstance(event, Trade) and event.older - filled:  # An exchange may list the fills in any order.
+                    event.passed_over.add(-event.side)
             yield time_ns, events
 
     def set_phase(self, name: Literal["continuous", "call", "halted"]) -> Iterator[Event]:
@@ -229,8 +235,10 @@ class Recording:
                 if not self.is_halted:
                     yield from self.remove_stale(order, named)
                 side, price, queue = -order.side, order.price, self.book.queues[order.side]
-                ahead = queue[: queue.index(order)]
+                ahead = [other for other in queue[: queue.index(order)] if other.price != price]
+                older = {other.id for other in queue[len(ahead) : queue.index(order)]}
                 trade = Trade(side, price, self.book.fill(order, lots), Rank.DISPLAYED, order.id, not order.quantity)
+                trade.older = older
             elif price := price or self.unseen_prices.get(order_id):
                 trade = Trade(side, price, lots, Rank.OLDER_THAN_FILE)
                 ahead = [order for order in self.reached_by(price) if order.price != price]

@@ -32,7 +32,7 @@ const IN_PLACE_HISTORY_MAX: usize = 100_000;
 
 /// The public books of a log, and the numbering of their messages.
 pub struct Market {
-    builder: Builder,
+    pub builder: Builder,
     pub packets: Packetizer,
     /// If true, each generation of the log begins a new feed.
     has_feed_per_generation: bool,

@@ -1,11 +1,11 @@
 //! The venue of a backtest: takes the recording's blocks, and hands out those of the result.
 
 use super::host::Host;
-use crate::python::buffer::row_bytes;
+use crate::python::buffer::{Buffer, row_bytes};
 use crate::python::importing::PlayerHandle;
-use crate::python::marketdata::Books;
+use crate::python::marketdata::{Books, MarketHandle};
 use crate::python::replica::ReplicaHandle;
-use crate::sequencer::replica::{State, new_replica};
+use crate::sequencer::replica::{State, apply_block, new_replica};
 use backtest::{BacktestHost, Settings};
 use dataset::import::log_builder::book_tag;
 use dataset::log_writer::LogWriter;
@@ -14,13 +14,39 @@ use engine::command::Command;
 use pyo3::prelude::*;
 use pyo3::types::PyByteArray;
 use recorder::owners::Owners;
+use sequencer::log::block::split;
 use sequencer::replica::Replica;
 use sequencer::replica::snapshot::ClusterId;
 use sequencer_io::secret::secret;
 use simulator::actors::recorder::query::visible_funds;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::path::PathBuf;
+
+#[pyclass(module = "seriatim._core.simulator")]
+pub struct EarlierDay(backtest::EarlierDay);
+
+#[pymethods]
+impl EarlierDay {
+    #[new]
+    fn new(py: Python<'_>, replica: &ReplicaHandle, instruments: BTreeSet<u32>) -> PyResult<Self> {
+        replica.call(py, |replica| Ok(Self(backtest::EarlierDay::new(replica, &instruments))))
+    }
+
+    fn apply(&mut self, py: Python<'_>, replica: &ReplicaHandle, blocks: Buffer<'_, u8>) -> PyResult<()> {
+        let blocks = &*blocks;
+        replica.call(py, |replica| {
+            split(blocks).try_for_each(|block| {
+                apply_block(replica, block, |frame, replica| self.0.observe(frame, replica)).map(drop)
+            })
+        })
+    }
+
+    #[getter]
+    fn is_complete(&self) -> bool {
+        self.0.is_complete()
+    }
+}
 
 #[pyclass(frozen, extends = Host, module = "seriatim._core.simulator")]
 pub struct BacktestVenue(Host);
@@ -60,6 +86,15 @@ impl BacktestVenue {
         host.steps.extend(terms.into_iter().map(|terms| (0, Step::Listing(Command::DefineInstrument(terms)))));
         let host = Host::new(Box::new(host));
         Ok(PyClassInitializer::from(host.share()).add_subclass(Self(host)))
+    }
+
+    fn carry_over(&self, earlier: &EarlierDay, player: &mut PlayerHandle) -> PyResult<()> {
+        player.0.earlier_hours = earlier.0.hours;
+        self.with(|host| host.carry_over(&earlier.0))
+    }
+
+    fn prepare(&self, market: &MarketHandle) -> PyResult<()> {
+        self.with(|host| host.prepare(&mut market.lock().builder))
     }
 
     fn funds(&self, session: u32, all_owners: bool) -> PyResult<(Vec<u8>, Owners)> {

@@ -22,7 +22,7 @@ use std::sync::Mutex;
 #[pymodule(submodule)]
 pub mod simulator {
     #[pymodule_export]
-    use super::backtest::BacktestVenue;
+    use super::backtest::{BacktestVenue, EarlierDay};
     #[pymodule_export]
     use super::clock::set_clock;
     #[pymodule_export]
