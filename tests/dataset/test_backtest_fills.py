@@ -34,9 +34,9 @@ CONTINUOUS = {
 }
 AUCTIONS = {
     "auction, better limit",
-    "auction, in the queue at its price",
+    "auction, in the queue at the marginal price",
     "auction, behind an unfilled order",
-    "auction out of time priority",
+    "auction out of priority",
     "rejected in a halt",
     "uncross",
 }

@@ -135,7 +135,8 @@ impl Venue for Replay<'_> {
             Step::Auction(auction) => {
                 let Auction { instrument, price, reported, matched } = *auction;
                 let takes_part = |side| reaches_program(self.node.replica(), instrument, side, price);
-                let steps = if takes_part(Side::Buy) || takes_part(Side::Sell) { matched } else { reported };
+                let is_affected = takes_part(Side::Buy) || takes_part(Side::Sell) || !self.fits_book(&reported);
+                let steps = if is_affected { matched } else { reported };
                 steps.into_iter().for_each(|step| self.play(step));
             }
         }
@@ -177,6 +178,16 @@ impl Replay<'_> {
         let hidden = sweep.trades.iter().filter(|trade| trade.maker.is_none()).map(|trade| trade.reach(sweep.side));
         let mut limits = hidden.chain(sweep.remainder.as_ref().map(|order| order.price));
         !engine.has_stops() && first.is_none_or(|(price, _)| !limits.any(|limit| is_within(sweep.side, limit, price)))
+    }
+
+    /// Returns true if each execution among `steps` ends its order here exactly if it did so in the recording.
+    fn fits_book(&self, steps: &[Step]) -> bool {
+        steps.windows(2).all(|pair| {
+            let Step::Execute(ReduceOrder { orig_cl_ord_id, quantity }) = pair[0] else { return true };
+            let lots = self.live(orig_cl_ord_id).map_or(0, |(_, order)| order.quantity - order.filled);
+            !self.traders.has_program
+                || if matches!(pair[1], Step::End(_)) { lots == quantity } else { lots > quantity }
+        })
     }
 
     /// Repeats a trade as the recording has it.

@@ -1,8 +1,8 @@
 //! Finds the auctions among the events of one timestamp. Market data lists only their executions and totals.
 
 use super::fills::{UNSEEN_ID, unseen_order};
-use super::instant::{Execution, Heads, Item, Priority};
-use super::step::{Auction, Step, Trade, is_within, opposite};
+use super::instant::{Execution, Heads, Item};
+use super::step::{Auction, Step, Trade, is_within};
 use engine::command::{NewOrder, SetLastPrice, SetPhase, Side, TimeInForce, TradeKind, TradingPhase};
 use engine::limits::{PRICE_MAX_TICKS, QUANTITY_MAX_LOTS};
 use std::collections::{BTreeMap, BTreeSet};
@@ -76,9 +76,11 @@ impl Run {
         Auction { instrument: first.report.instrument, price: first.report.price, reported, matched }
     }
 
-    /// Returns the steps that uncross the recorded volume at the recorded price. The participants at that price stay in
-    /// their queues. One order on each side stands for all others, just behind every order that deserves a fill. A
-    /// second, last in the queue, makes up for the lots that another trader has taken from the participants.
+    /// Returns the steps that uncross the recorded volume at the recorded price.
+    ///
+    /// A side's *marginal* price is the best that has unfilled lots, or else the auction's. The participants at that
+    /// price stay in their queue. One order, a tick ahead, stands for all others. A second, last in the queue, makes up
+    /// for the lots that another trader has taken from the participants before.
     fn matched(&self) -> Vec<Step> {
         let Trade { report, session, .. } = self.trades[0];
         let (instrument, price) = (report.instrument, report.price);
@@ -89,18 +91,18 @@ impl Run {
         let mut unseen_ids = UNSEEN_ID + 1..;
         for side in [Side::Buy, Side::Sell] {
             let mut lots = volume;
-            let has_queue = report.price_offset == 0 && self.is_fair_at(side, price, volume);
+            let head = self.heads.of(side).map_or(price, |head| head.price);
+            let (marginal, ahead) = if side == Side::Buy { (head.max(price), 1) } else { (head.min(price), -1) };
+            let has_queue = report.price_offset == 0 && self.is_fair(side, marginal, volume);
             for execution in self.executions.iter().filter(|execution| execution.side == side) {
-                if has_queue && execution.priority.price == price {
+                if has_queue && execution.priority.price == marginal {
                     lots -= execution.reduce.quantity;
                     ends.extend(execution.has_ended.then_some(execution.reduce.orig_cl_ord_id));
                 } else {
                     steps.extend(execution.steps());
                 }
             }
-            let head = self.heads.of(side).map_or(price, |head| head.price);
-            let limit = if side == Side::Buy { head.max(price) + 1 } else { head.min(price) - 1 };
-            for (limit, lots) in [(limit.clamp(1, PRICE_MAX_TICKS), lots), (price, volume - lots)] {
+            for (limit, lots) in [((marginal + ahead).clamp(1, PRICE_MAX_TICKS), lots), (marginal, volume - lots)] {
                 let cl_ord_id = unseen_ids.next().expect("the ids never end");
                 let order = unseen_order(instrument, side, limit, lots);
                 let order = NewOrder { cl_ord_id, time_in_force: TimeInForce::GoodTillCancel, ..order };
@@ -115,14 +117,18 @@ impl Run {
         steps
     }
 
-    /// Returns true if the recorded auction served one side's orders at `price` in their priority.
-    fn is_fair_at(&self, side: Side, price: i64, volume: i64) -> bool {
-        let queued = || self.executions.iter().filter(|each| (each.side, each.priority.price) == (side, price));
-        let is_behind_all = |head: Priority| match head.price == price {
-            true => queued().all(|each| each.priority.arrival <= head.arrival),
-            false => !is_within(opposite(side), price, head.price),
-        };
-        queued().map(|each| each.reduce.quantity).sum::<i64>() <= volume
-            && self.heads.of(side).is_none_or(is_behind_all)
+    /// Returns true if the recorded auction served one side's orders in their priority, up to the `marginal` price.
+    fn is_fair(&self, side: Side, marginal: i64, volume: i64) -> bool {
+        let head = self.heads.of(side).filter(|head| head.price == marginal);
+        let mut queued = 0;
+        for Execution { priority, reduce, .. } in self.executions.iter().filter(|each| each.side == side) {
+            let is_marginal = priority.price == marginal;
+            let is_later = is_marginal && head.is_some_and(|head| priority.arrival > head.arrival);
+            if is_later || !is_within(side, priority.price, marginal) {
+                return false;
+            }
+            queued += if is_marginal { reduce.quantity } else { 0 };
+        }
+        queued <= volume
     }
 }

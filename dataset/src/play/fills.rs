@@ -94,7 +94,7 @@ impl Sweep {
     /// Returns the worst price that the aggressor is known to have accepted.
     fn limit(&self) -> i64 {
         let remainder = self.remainder.as_ref().map(|order| order.price);
-        let limits = self.trades.iter().map(|trade| trade.reach(self.side)).chain(remainder);
+        let limits = self.trades.iter().map(|trade| trade.tick_within(self.side, 0)).chain(remainder);
         if self.side == Side::Buy { limits.max() } else { limits.min() }.expect("a sweep has a trade")
     }
 }

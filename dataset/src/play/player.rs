@@ -466,7 +466,7 @@ impl Player {
         match order.price.zip(new.order.price).filter(|_| new.order.time_in_force == TimeInForce::GoodTillCancel) {
             Some((recorded_price, price)) => self.arrive(
                 order.instrument,
-                Arrival { id, side, price, lots, shrink: None, step },
+                Arrival { id, side, price, lots, previous_total: 0, step },
                 recorded_price,
                 lots,
             ),
@@ -503,10 +503,9 @@ impl Player {
             Some((price, quantity)) => {
                 let Resting { side, total, .. } = self.resting[&id];
                 self.reopen(instrument);
-                let shrink = (total > quantity).then(|| ReduceOrder { orig_cl_ord_id: id, quantity: total - quantity });
                 let step = Step::Replace(ReplaceOrder { cl_ord_id: id, orig_cl_ord_id: id, price, quantity }, owner);
                 let lots = target.quantity(leaves - prevented).unwrap_or(quantity);
-                let order = Arrival { id, side, price, lots, shrink, step };
+                let order = Arrival { id, side, price, lots, previous_total: total, step };
                 if replaced.priority_kept {
                     self.resting.entry(id).and_modify(|resting| resting.total = quantity);
                     order.steps(lots).for_each(|step| self.push(instrument, step));

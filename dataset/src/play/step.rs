@@ -114,10 +114,12 @@ impl Trade {
     /// the file, so only a better price comes before it.
     pub fn reach(&self, side: Side) -> i64 {
         let is_older = self.maker.is_none() && self.report.kind == TradeKind::Other;
-        match side {
-            Side::Sell => (self.exact_price() + i64::from(is_older) + 99) / 100,
-            _ => (self.exact_price() - i64::from(is_older)) / 100,
-        }
+        self.tick_within(side, i64::from(is_older))
+    }
+
+    /// Returns the worst tick for an aggressor of `side` that is this many hundredths better than the price, or more.
+    pub(super) fn tick_within(&self, side: Side, margin: i64) -> i64 {
+        if side == Side::Sell { (self.exact_price() + margin + 99) / 100 } else { (self.exact_price() - margin) / 100 }
     }
 }
 
@@ -143,8 +145,8 @@ pub struct Arrival {
     pub price: i64,
     /// Its open quantity.
     pub lots: i64,
-    /// The [`Step::Shrink`] that precedes a replace.
-    pub shrink: Option<ReduceOrder>,
+    /// Its total quantity before a replace.
+    pub previous_total: i64,
     /// A [`Step::New`] or a [`Step::Replace`].
     pub step: Step,
 }
@@ -159,7 +161,11 @@ impl Arrival {
             Step::Replace(replace, _) => replace.quantity -= self.lots - lots,
             _ => {}
         }
-        self.shrink.map(Step::Shrink).into_iter().chain([step])
+        let quantity = if let Step::Replace(replace, _) = step { self.previous_total - replace.quantity } else { 0 };
+        (quantity > 0)
+            .then_some(Step::Shrink(ReduceOrder { orig_cl_ord_id: self.id, quantity }))
+            .into_iter()
+            .chain([step])
     }
 }
 

@@ -1,6 +1,7 @@
 """The fill model: one instrument's book with both the recorded orders and the program's."""
 
 from collections import Counter
+from dataclasses import replace
 from fractions import Fraction
 from itertools import takewhile
 from typing import NamedTuple
@@ -136,31 +137,25 @@ class Queues:
         unseen = [Order(0, -side, it.price, it.quantity, rank=it.rank) for it in trades if it.order is None]
         for order in unseen:
             self.book.add(order)
-        lots = lots_after_unseen = sum(trade.quantity for trade in trades) + (remainder.quantity if remainder else 0)
+        lots, resting = sum(trade.quantity for trade in trades), remainder.quantity if remainder else 0
         queue, rule = self.book.within(-side, (remainder or trades[-1]).price), sweep_rule(trades, remainder)
-        for order in queue:
+        last_unseen = max((queue.index(order) for order in unseen), default=-1)
+        for index, order in enumerate(queue):
             if order.rank == Rank.OLDER_THAN_FILE:
                 self.cases["behind an older order"] += any(it.is_program and it.price == order.price for it in queue)
-            if lots:
-                lots -= self.fill(order, lots, order.price, rule)
+            # Past the unseen lots, the remainder trades as the order that it is.
+            if filled := self.fill(order, lots + (resting if index <= last_unseen else 0), order.price, rule):
+                lots, resting = max(0, lots - filled), min(resting, lots + resting - filled)
                 self.last_price = last_prices.get(order.price, order.price)
-            if order in unseen:
-                lots_after_unseen = lots
         for order in unseen:
             self.book.remove(order)
-        if remainder:
-            self.rest(remainder, min(lots_after_unseen, remainder.quantity), min(lots, remainder.quantity))
-
-    def rest(self, remainder: Arrival | Move, arrived: int, left: int) -> None:
-        """Add what is `left` of a remainder. Only the lots that `arrived` after all unseen ones count as its fills."""
-        order = Order(remainder.order, remainder.side, remainder.price, left, filled=arrived - left)
         if isinstance(remainder, Move):
             self.cases["remainder of a replace"] += 1
-            order.filled += self.recorded[remainder.order].filled
-            self.book.remove(self.recorded[remainder.order])
-        self.recorded[remainder.order] = order
-        if left:
-            self.book.add(order)
+            self.move(replace(remainder, total=remainder.total - remainder.quantity + resting if resting else 0))
+        elif remainder:
+            self.recorded[remainder.order] = order = Order(remainder.order, side, remainder.price, resting)
+            if resting:
+                self.enter(order, rule)
 
     def pass_over(self, side: int, trade: Trade) -> int:
         """Fill the program's orders that are ahead of all recorded ones, and return the lots that are left."""
@@ -185,22 +180,22 @@ class Queues:
         """Hand out an auction's volume on one side."""
         price, lots, queue = auction.price, auction.volume, self.book.within(side, auction.price)
         executions = [execution for execution in auction.executions if execution.side == side]
+        marginal, is_fair = auction.best_unfilled.get(side, price), side not in auction.breaks_priority
         for order in queue:
-            if order.is_program and order.is_better(auction.best_unfilled.get(side, price)):
+            if order.is_program and order.is_better(marginal):
                 lots -= self.fill(order, lots, price, "auction, better limit")
-            elif order.is_program and side in auction.best_unfilled:
+            elif order.is_program and order.price != marginal:
                 self.cases["auction, behind an unfilled order"] += 1
         lots -= max(0, auction.volume - sum(execution.quantity for execution in executions))
-        is_in_time_priority = side not in auction.best_unfilled and side not in auction.breaks_time_priority
-        for execution in sorted(executions, key=lambda execution: -side * execution.price):
-            if execution.price != price or not is_in_time_priority:
-                self.fill(self.recorded[execution.order], min(lots, execution.quantity), price, "")
+        for execution in executions:
+            if execution.price != marginal or not is_fair:
+                self.fill(self.recorded[execution.order], execution.quantity, price, "")
                 lots -= execution.quantity
         for order in queue:
-            if order.price == price and is_in_time_priority:
-                lots -= self.fill(order, lots, price, "auction, in the queue at its price")
-            elif order.price == price and order.is_program and side in auction.breaks_time_priority:
-                self.cases["auction out of time priority"] += 1
+            if order.price == marginal and is_fair:
+                lots -= self.fill(order, lots, price, "auction, in the queue at the marginal price")
+            elif order.price == marginal and order.is_program:
+                self.cases["auction out of priority"] += 1
 
     def uncross(self) -> None:
         """The engine's auction, as docs/concepts/matching.md describes it."""

@@ -91,7 +91,7 @@ class Auction:
     executions: list[Execution] = field(default_factory=list)
     best_unfilled: dict[int, int] = field(default_factory=dict)
     """By side: the best limit, better than the auction's price, of an order that is still there."""
-    breaks_time_priority: set[int] = field(default_factory=set)
+    breaks_priority: set[int] = field(default_factory=set)
 
 
 Event = Arrival | Reduction | Move | End | Phase | Trade | UnpricedTrade | Auction
@@ -281,7 +281,6 @@ class Recording:
         for side, queue in queues.items():
             if unfilled := [order for order in queue if order.quantity and order.price != auction.price]:
                 auction.best_unfilled[side] = unfilled[0].price
-            level = [order for order in queue if order.price == auction.price]
-            if any(order.quantity and later in executed for at, order in enumerate(level) for later in level[at + 1 :]):
-                auction.breaks_time_priority.add(side)
+            if any(order.quantity and later in executed for at, order in enumerate(queue) for later in queue[at + 1 :]):
+                auction.breaks_priority.add(side)
         yield auction
