@@ -11,9 +11,11 @@ mod instant;
 mod player;
 pub mod script;
 mod step;
+mod totals;
 mod units;
 
 pub use hours::{DayEnd, Hours};
 pub use player::Player;
 pub use step::{Arrival, Auction, Maker, Message, Owner, Step, Sweep, Trade, is_within, opposite};
+pub use totals::Totals;
 pub use units::Target;

@@ -4,7 +4,7 @@
 use crate::node::{InstantNode, is_program_session};
 use crate::queues::{makers, reaches_program, tradable_lots};
 use dataset::play::fills::{Depth, Venue};
-use dataset::play::{Auction, Message, Owner, Step, Sweep, Trade, is_within};
+use dataset::play::{Auction, Message, Owner, Step, Sweep, Totals, Trade, is_within};
 use engine::command::{
     BustTrade, CancelOrder, Command, ExtendedOrder, NewOrder, Optional, ReduceOrder, ReplaceOrder, SetInstrumentRules,
     Side, TradingPhase,
@@ -38,6 +38,7 @@ pub struct RecordedTraders {
     sessions: BTreeMap<u32, u32>,
     /// By recorded order id.
     orders: BTreeMap<u64, Entered>,
+    totals: Totals,
     /// True once the program has a client. Until then, the queues are those of the import.
     has_program: bool,
     /// The instruments, sides and prices of the queues in which [`Replay::move_to_front`] has moved an order.
@@ -79,7 +80,8 @@ struct Replay<'a> {
 }
 
 impl Venue for Replay<'_> {
-    fn play(&mut self, step: Step) {
+    fn play(&mut self, mut step: Step) {
+        self.traders.totals.resolve(&mut step);
         let engine = self.node.engine();
         let is_listed = |id| engine.listing_status(id) == Some(ListingStatus::Listed);
         match step {

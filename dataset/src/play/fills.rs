@@ -104,7 +104,7 @@ impl Trade {
     /// sale into any bid that it reaches, or else a purchase.
     pub fn play(&self, venue: &mut impl Venue) {
         let (mut left, mut taking_side) = (self.report.quantity, Side::Sell);
-        for side in [Side::Sell, Side::Buy].into_iter().filter(|side| self.side().is_none_or(|known| known == *side)) {
+        for side in [Side::Sell, Side::Buy].into_iter().filter(|side| self.side.is_none_or(|known| known == *side)) {
             if left == self.report.quantity {
                 left -= self.take(venue, side, left, Depth::FirstRecorded);
                 taking_side = side;
@@ -124,7 +124,7 @@ impl Trade {
 
     /// Returns the recording's own steps, except for the last price.
     pub fn as_recorded(&self) -> impl Iterator<Item = Step> + use<> {
-        let step = match self.maker.and(self.side()) {
+        let step = match self.maker.and(self.side) {
             Some(side) => {
                 let (order, owner) = self.taker(side, self.report.price, self.report.quantity);
                 Step::New(order.into(), owner)

@@ -65,7 +65,7 @@ pub fn group(items: &mut Vec<(u32, Item)>, mut emit: impl FnMut(Step)) {
         auctions::collect(items);
         for (instrument, item) in items.iter().rev() {
             let Item::Trade(trade, ..) = item else { continue };
-            sides.extend(trade.side().map(|side| (*instrument, side)));
+            sides.extend(trade.side.map(|side| (*instrument, side)));
             filled.extend(trade.maker.filter(|maker| maker.has_ended).map(|maker| maker.id));
         }
     }
@@ -73,11 +73,11 @@ pub fn group(items: &mut Vec<(u32, Item)>, mut emit: impl FnMut(Step)) {
     for (instrument, item) in items.drain(..) {
         match item {
             Item::Arrival(order) => sweeps.arrive(instrument, order),
-            Item::Trade(trade, market, older) => {
+            Item::Trade(mut trade, market, older) => {
                 // An exchange may list an aggressor's fills in any order.
                 let is_out_of_turn = older.iter().any(|id| !filled.contains(id));
-                let side = trade.side().or(sides.get(&instrument).copied());
-                sweeps.trade(instrument, trade, side, &market, is_out_of_turn);
+                trade.side = trade.side.or(sides.get(&instrument).copied());
+                sweeps.trade(instrument, trade, &market, is_out_of_turn);
             }
             Item::Execution(execution, _) => execution.steps().for_each(|step| sweeps.step(step)),
             Item::Phase(set, _) => sweeps.step(Step::Phase(set)),
@@ -98,12 +98,12 @@ struct Sweeps<'a, F> {
 }
 
 impl<F: FnMut(Step)> Sweeps<'_, F> {
-    fn trade(&mut self, instrument: u32, trade: Trade, side: Option<Side>, market: &Market, is_out_of_turn: bool) {
+    fn trade(&mut self, instrument: u32, trade: Trade, market: &Market, is_out_of_turn: bool) {
         let has_passed = |side| {
             let remains = |head: Priority| is_within(side, trade.reach(side), head.price);
             is_out_of_turn || trade.maker.is_none() && market.heads.of(opposite(side)).is_some_and(remains)
         };
-        match side {
+        match trade.side {
             _ if market.phase != TradingPhase::Continuous => {
                 trade.as_recorded().chain([trade.last_price()]).for_each(|step| self.step(step));
             }

@@ -318,7 +318,8 @@ impl Player {
         } else {
             self.last_reported.insert(instrument);
         }
-        let trade = Trade { id: fill.trade_id, report, session, maker, last_price };
+        let side = (!fill.auction).then_some(fill.taker_side);
+        let trade = Trade { id: fill.trade_id, report, side, session, maker, last_price };
         self.instant.push((instrument, Item::Trade(trade, self.market(engine, instrument), passed)));
     }
 
@@ -464,12 +465,9 @@ impl Player {
         self.reopen(order.instrument);
         let (id, side, lots, step) = (order.cl_ord_id, order.side, new.order.quantity, Step::New(new, owner));
         match order.price.zip(new.order.price).filter(|_| new.order.time_in_force == TimeInForce::GoodTillCancel) {
-            Some((recorded_price, price)) => self.arrive(
-                order.instrument,
-                Arrival { id, side, price, lots, previous_total: 0, step },
-                recorded_price,
-                lots,
-            ),
+            Some((recorded_price, price)) => {
+                self.arrive(order.instrument, Arrival { id, side, price, lots, step }, recorded_price, lots)
+            }
             None => self.push(order.instrument, step),
         }
     }
@@ -503,9 +501,12 @@ impl Player {
             Some((price, quantity)) => {
                 let Resting { side, total, .. } = self.resting[&id];
                 self.reopen(instrument);
-                let step = Step::Replace(ReplaceOrder { cl_ord_id: id, orig_cl_ord_id: id, price, quantity }, owner);
+                let step = Step::Replace(
+                    ReplaceOrder { cl_ord_id: id, orig_cl_ord_id: id, price, quantity: quantity - total },
+                    owner,
+                );
                 let lots = target.quantity(leaves - prevented).unwrap_or(quantity);
-                let order = Arrival { id, side, price, lots, previous_total: total, step };
+                let order = Arrival { id, side, price, lots, step };
                 if replaced.priority_kept {
                     self.resting.entry(id).and_modify(|resting| resting.total = quantity);
                     order.steps(lots).for_each(|step| self.push(instrument, step));

@@ -1,7 +1,7 @@
 //! A player's steps as the commands that one session sends to a live venue.
 
 use super::fills::{Depth, Venue};
-use super::{Owner, Step};
+use super::{Owner, Step, Totals};
 use crate::encoding::encode;
 use engine::command::{
     Attributes, CancelOrder, Command, ExtendedOrder, NewOrder, ReduceOrder, ReplaceOrder, SelfTradePrevention,
@@ -39,8 +39,12 @@ pub trait Session {
 }
 
 /// Plays steps in a session, up to its first error.
-pub fn play<S: Session>(steps: impl Iterator<Item = (i64, Step)>, session: &mut S) -> Result<(), S::Error> {
-    let mut venue = LiveVenue { session, script: Script::default(), time_ns: 0, result: Ok(()) };
+pub fn play<S: Session>(
+    steps: impl Iterator<Item = (i64, Step)>,
+    totals: &mut Totals,
+    session: &mut S,
+) -> Result<(), S::Error> {
+    let mut venue = LiveVenue { session, totals, script: Script::default(), time_ns: 0, result: Ok(()) };
     for (time_ns, step) in steps {
         venue.time_ns = time_ns;
         venue.play(step);
@@ -52,6 +56,7 @@ pub fn play<S: Session>(steps: impl Iterator<Item = (i64, Step)>, session: &mut 
 /// A venue whose book the player cannot see. Only hidden trades and the like need a response before the next command.
 struct LiveVenue<'a, S: Session> {
     session: &'a mut S,
+    totals: &'a mut Totals,
     /// The commands that have not been sent yet.
     script: Script,
     time_ns: i64,
@@ -59,7 +64,8 @@ struct LiveVenue<'a, S: Session> {
 }
 
 impl<S: Session> Venue for LiveVenue<'_, S> {
-    fn play(&mut self, step: Step) {
+    fn play(&mut self, mut step: Step) {
+        self.totals.resolve(&mut step);
         match step {
             Step::New(order, _) => self.push(&order.into()),
             Step::Replace(replace, _) => self.push(&Command::Replace(replace)),

@@ -1,8 +1,8 @@
 //! The steps of a playback. Prices and quantities are the target's, and client order ids are recorded order ids.
 
 use engine::command::{
-    CancelOrder, Command, ExtendedOrder, OptionalSide, ReduceOrder, ReplaceOrder, ReportTrade, SetLastPrice, SetPhase,
-    Side, TradeKind,
+    CancelOrder, Command, ExtendedOrder, ReduceOrder, ReplaceOrder, ReportTrade, SetLastPrice, SetPhase, Side,
+    TradeKind,
 };
 
 /// An order's session and client order id in the recording.
@@ -13,7 +13,7 @@ pub type Owner = (u32, u64);
 pub enum Step {
     /// Enters an order.
     New(ExtendedOrder, Owner),
-    /// Replaces an order.
+    /// Replaces an order. The quantity is the change of its total, until [`super::Totals`] has resolved it.
     Replace(ReplaceOrder, Owner),
     /// Precedes a replace that lowers an order's total by this quantity. It cancels the order if another trader has
     /// filled the new total already. The venue would reject that replace, and leave the order at its old price.
@@ -78,6 +78,8 @@ pub struct Trade {
     pub id: u64,
     /// Its terms. With a `maker`, they are reported only if the engine cannot match the trade.
     pub report: ReportTrade,
+    /// The aggressor's side, if the trade or another of its timestamp states it.
+    pub side: Option<Side>,
     /// The session that reported it, or that sent the order which stands for its aggressor.
     pub session: u32,
     /// The resting order, if the book displayed it.
@@ -98,11 +100,6 @@ pub struct Maker {
 }
 
 impl Trade {
-    /// Returns the aggressor's side, if it is known.
-    pub fn side(&self) -> Option<Side> {
-        Some(Side::from(u8::from(self.report.aggressor))).filter(|_| self.report.aggressor != OptionalSide::Both)
-    }
-
     /// Returns the price in hundredths of a tick.
     pub(super) fn exact_price(&self) -> i64 {
         100 * self.report.price + i64::from(self.report.price_offset)
@@ -145,8 +142,6 @@ pub struct Arrival {
     pub price: i64,
     /// Its open quantity.
     pub lots: i64,
-    /// Its total quantity before a replace.
-    pub previous_total: i64,
     /// A [`Step::New`] or a [`Step::Replace`].
     pub step: Step,
 }
@@ -161,7 +156,7 @@ impl Arrival {
             Step::Replace(replace, _) => replace.quantity -= self.lots - lots,
             _ => {}
         }
-        let quantity = if let Step::Replace(replace, _) = step { self.previous_total - replace.quantity } else { 0 };
+        let quantity = if let Step::Replace(replace, _) = step { -replace.quantity } else { 0 };
         (quantity > 0)
             .then_some(Step::Shrink(ReduceOrder { orig_cl_ord_id: self.id, quantity }))
             .into_iter()

@@ -8,7 +8,7 @@ use dataset::import::importer::{Crossing, Importer};
 use dataset::import::itch::{ItchDecoder, Stock, message_bytes};
 use dataset::import::row::MarketRow;
 use dataset::play::script::{self, Script, Session};
-use dataset::play::{Player, Target};
+use dataset::play::{Player, Target, Totals};
 use engine::command::{Decimal, Instrument};
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
@@ -168,7 +168,7 @@ impl Session for PythonSession<'_> {
 }
 
 #[pyclass(name = "Player", module = "seriatim._core.importing")]
-pub struct PlayerHandle(pub Player);
+pub struct PlayerHandle(pub Player, Totals);
 
 #[pymethods]
 impl PlayerHandle {
@@ -179,7 +179,10 @@ impl PlayerHandle {
     fn new(targets: BTreeMap<u32, TargetFields>, first_seq: u64) -> Self {
         let target =
             |(instrument, phase, ticks, lots): TargetFields| Target { instrument, phase: phase.into(), ticks, lots };
-        Self(Player::new(targets.into_iter().map(|(id, fields)| (id, target(fields))).collect(), first_seq))
+        Self(
+            Player::new(targets.into_iter().map(|(id, fields)| (id, target(fields))).collect(), first_seq),
+            Totals::default(),
+        )
     }
 
     fn apply(&mut self, py: Python<'_>, replica: &ReplicaHandle, blocks: Buffer<'_, u8>) -> PyResult<()> {
@@ -197,7 +200,7 @@ impl PlayerHandle {
     }
 
     fn play(&mut self, session: Bound<'_, PyAny>) -> PyResult<()> {
-        script::play(self.0.steps.drain(..), &mut PythonSession(session))
+        script::play(self.0.steps.drain(..), &mut self.1, &mut PythonSession(session))
     }
 
     #[getter]

@@ -22,7 +22,6 @@ class Order:
     price: int
     quantity: int
     """The open lots."""
-    filled: int = 0
     rank: Rank = Rank.DISPLAYED
     is_program: bool = False
 
@@ -55,7 +54,6 @@ class Book:
     def fill(self, order: Order, lots: int) -> int:
         """Fill up to `lots`, and return how many."""
         lots = min(lots, order.quantity)
-        order.filled += lots
         self.reduce(order, lots)
         return lots
 

@@ -87,7 +87,7 @@ class Queues:
 
     def move(self, move: Move) -> None:
         order = self.recorded[move.order]
-        quantity = move.total - order.filled if order.quantity else 0
+        quantity = order.quantity + move.change if order.quantity else 0
         self.cases["replace with other fills than recorded"] += quantity != move.quantity
         self.book.remove(order)
         if quantity > 0:
@@ -151,7 +151,9 @@ class Queues:
             self.book.remove(order)
         if isinstance(remainder, Move):
             self.cases["remainder of a replace"] += 1
-            self.move(replace(remainder, total=remainder.total - remainder.quantity + resting if resting else 0))
+            if not resting:
+                self.book.remove(self.recorded[remainder.order])
+            self.move(replace(remainder, change=remainder.change - remainder.quantity + resting))
         elif remainder:
             self.recorded[remainder.order] = order = Order(remainder.order, side, remainder.price, resting)
             if resting:

@@ -35,8 +35,8 @@ class Move:
     side: int
     price: int
     quantity: int
-    total: int
-    """The recorded open lots and fills."""
+    change: int
+    """By how much the open lots have risen."""
 
 
 @dataclass
@@ -207,11 +207,12 @@ class Recording:
                 yield from self.reduce(order, order.quantity - row.quantity)
         else:
             yield from self.prepare_for(order.side, row.price)
+            open_lots = order.quantity
             self.book.remove(self.live.pop(row.order))
-            order.price, order.quantity = row.price, row.quantity
+            order.price, order.quantity, change = row.price, row.quantity, row.quantity - open_lots
             self.live[row.new_order or row.order] = order
             self.book.add(order)
-            yield Move(order.id, order.side, order.price, order.quantity, order.quantity + order.filled)
+            yield Move(order.id, order.side, order.price, order.quantity, change)
 
     def remove_stale(self, executed: Order, named: set[int]) -> Iterator[Event]:
         """Remove the orders that cross an executed one or have a better price, up to one that is `named` later."""
