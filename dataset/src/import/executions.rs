@@ -13,6 +13,8 @@ pub struct OpenTrade {
     row: MarketRow,
     /// The lots that no fill has matched, and their kind.
     rest: i64,
+    /// The part of `rest` that filled orders which the file never showed.
+    unknown: i64,
     kind: TradeKind,
 }
 
@@ -91,7 +93,7 @@ impl Importer {
         let is_reopening = is_waiting && !self.is_crossed(row.instrument);
         let is_auction = row.side == 0 && (is_reopening || self.sides.is_auction(row));
         let kind = if is_auction { TradeKind::Auction } else { TradeKind::Hidden };
-        self.open_trades.insert(row.instrument, OpenTrade { row: *row, rest: row.quantity, kind });
+        self.open_trades.insert(row.instrument, OpenTrade { row: *row, rest: row.quantity, unknown: 0, kind });
     }
 
     pub(super) fn fill(&mut self, row: &MarketRow) {
@@ -106,7 +108,7 @@ impl Importer {
     fn match_fill(&mut self, row: &MarketRow) -> i64 {
         let order = self.live(self.key(row));
         let is_matching = self.log.engine().phase(row.instrument) == Some(TradingPhase::Continuous);
-        let Some(&OpenTrade { row: trade, rest, kind }) = self.open_trades.get(&row.instrument) else {
+        let Some(&OpenTrade { row: trade, rest, mut unknown, mut kind }) = self.open_trades.get(&row.instrument) else {
             // Nasdaq's non-printable executions have no trade, because the total of their auction includes them.
             self.sides.at(row).is_auction = true;
             self.report(row, Finding::AuctionExecution);
@@ -125,24 +127,32 @@ impl Importer {
             Some(order) => self.trade(&MarketRow { quantity: row.quantity.min(rest), ..trade }, &order),
         };
         self.report(row, finding);
-        let kind = if matched == row.quantity || rest == 0 { kind } else { kind_of(finding) };
-        self.open_trades.insert(row.instrument, OpenTrade { row: trade, rest: rest - matched, kind });
+        if finding == Finding::ExecutionOfUnknownOrder {
+            unknown = unknown.saturating_add(row.quantity.max(0));
+        } else if matched != row.quantity && rest != 0 {
+            kind = kind_of(finding);
+        }
+        self.open_trades.insert(row.instrument, OpenTrade { row: trade, rest: rest - matched, unknown, kind });
         matched
     }
 
     /// Journals the unmatched lots of the open trade, unless another of its fills follows `last`.
     pub(super) fn close_trade(&mut self, last: &MarketRow) {
-        let Some(&OpenTrade { row, rest, kind }) = self.open_trades.get(&last.instrument) else { return };
+        let Some(&OpenTrade { row, rest, unknown, kind }) = self.open_trades.get(&last.instrument) else { return };
         let event = self.later_messages().take_while(|next| next.time_ns == row.time_ns);
         let actions = event.filter(|next| next.instrument == row.instrument).filter_map(|next| Action::of(next.action));
         if actions.take_while(|&action| action != Action::Trade).any(|action| action == Action::Fill) {
             return;
         }
         self.open_trades.remove(&row.instrument);
-        match (self.report_trade(&row, rest, kind, side_of(&row)), kind) {
+        let unknown = if kind == TradeKind::Auction { 0 } else { unknown.min(rest.max(0)) };
+        let parts = [(unknown, TradeKind::Other), (rest - unknown, kind)];
+        match (parts.into_iter().all(|(lots, kind)| self.report_trade(&row, lots, kind, side_of(&row))), kind) {
             (false, _) => self.report(&row, Finding::OutOfRange),
             (true, TradeKind::Auction) => self.report(&row, Finding::CrossTrade),
-            (true, TradeKind::Hidden) if rest == row.quantity => self.report(&row, Finding::HiddenTrade),
+            (true, TradeKind::Hidden) if rest == row.quantity && unknown == 0 => {
+                self.report(&row, Finding::HiddenTrade)
+            }
             _ => {}
         }
     }

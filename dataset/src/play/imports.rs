@@ -9,12 +9,12 @@ use super::player::Player;
 use crate::import::log_builder::{SESSIONS, TAKER_SESSION};
 use engine::Engine;
 use engine::command::TradingPhase;
-use engine::event::{Event, Fill, Replaced};
+use engine::event::{Event, Replaced};
 use sequencer::replica::Replica;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// An instrument, a side and a price.
-type Level = (u32, u8, i64);
+pub type Level = (u32, u8, i64);
 
 #[derive(Default)]
 pub struct Import {
@@ -47,9 +47,8 @@ impl Import {
         }
     }
 
-    /// Returns the moved orders at the price of an execution.
-    pub fn moved_at(&self, fill: &Fill) -> impl Iterator<Item = u64> {
-        let level = (fill.instrument, super::opposite(fill.taker_side).into(), fill.price);
+    /// Returns the moved orders of a level.
+    pub fn moved_at(&self, level: Level) -> impl Iterator<Item = u64> {
         self.moved.range((level, 0)..=(level, u64::MAX)).map(|(_, id)| *id)
     }
 }

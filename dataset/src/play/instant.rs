@@ -58,7 +58,7 @@ pub enum Item {
 }
 
 /// Turns the items of one timestamp, each with its instrument, into steps.
-pub fn group(items: &mut Vec<(u32, Item)>, mut emit: impl FnMut(Step)) {
+pub fn group(items: &mut Vec<(u32, Item)>, emit: impl FnMut(Step)) {
     let has_trades = items.iter().any(|(_, item)| matches!(item, Item::Trade(..)));
     let (mut sides, mut filled) = (BTreeMap::new(), BTreeSet::new());
     if has_trades {
@@ -69,7 +69,7 @@ pub fn group(items: &mut Vec<(u32, Item)>, mut emit: impl FnMut(Step)) {
             filled.extend(trade.maker.filter(|maker| maker.has_ended).map(|maker| maker.id));
         }
     }
-    let mut sweeps = Sweeps { open: None, instrument: 0, following: Vec::new(), emit: &mut emit };
+    let mut sweeps = Sweeps::default();
     for (instrument, item) in items.drain(..) {
         match item {
             Item::Arrival(order) => sweeps.arrive(instrument, order),
@@ -79,25 +79,24 @@ pub fn group(items: &mut Vec<(u32, Item)>, mut emit: impl FnMut(Step)) {
                 trade.side = trade.side.or(sides.get(&instrument).copied());
                 sweeps.trade(instrument, trade, &market, is_out_of_turn);
             }
-            Item::Execution(execution, _) => execution.steps().for_each(|step| sweeps.step(step)),
-            Item::Phase(set, _) => sweeps.step(Step::Phase(set)),
-            Item::Step(step) => sweeps.step(step),
+            Item::Execution(execution, _) => execution.steps().for_each(|step| sweeps.step(instrument, step)),
+            Item::Phase(set, _) => sweeps.step(instrument, Step::Phase(set)),
+            Item::Step(step) => sweeps.step(instrument, step),
         }
     }
-    sweeps.close();
+    sweeps.steps.into_iter().flatten().for_each(emit);
 }
 
-/// Joins the consecutive trades of one aggressor.
-struct Sweeps<'a, F> {
-    open: Option<Sweep>,
-    /// The recorded instrument of the open sweep.
-    instrument: u32,
-    /// The steps since the open sweep's last trade. They precede the sweep if it goes on, and else follow it.
-    following: Vec<Step>,
-    emit: &'a mut F,
+/// Joins the consecutive trades of one aggressor. Other steps among them precede the sweep.
+#[derive(Default)]
+struct Sweeps {
+    /// `None` where a sweep was before it went on.
+    steps: Vec<Option<Step>>,
+    /// By recorded instrument: the index of the sweep that may go on.
+    open: BTreeMap<u32, usize>,
 }
 
-impl<F: FnMut(Step)> Sweeps<'_, F> {
+impl Sweeps {
     fn trade(&mut self, instrument: u32, trade: Trade, market: &Market, is_out_of_turn: bool) {
         let has_passed = |side| {
             let remains = |head: Priority| is_within(side, trade.reach(side), head.price);
@@ -105,63 +104,65 @@ impl<F: FnMut(Step)> Sweeps<'_, F> {
         };
         match trade.side {
             _ if market.phase != TradingPhase::Continuous => {
-                trade.as_recorded().chain([trade.last_price()]).for_each(|step| self.step(step));
+                trade.as_recorded().chain([trade.last_price()]).for_each(|step| self.step(instrument, step));
             }
             Some(side) if !has_passed(side) => self.extend(instrument, trade, side),
-            _ => self.step(Step::Trade(Box::new(trade))),
+            _ => self.step(instrument, Step::Trade(Box::new(trade))),
         }
     }
 
     fn extend(&mut self, instrument: u32, trade: Trade, side: Side) {
-        let goes_on = |sweep: &&mut Sweep| {
-            (sweep.side, self.instrument) == (side, instrument)
-                && is_within(side, trade.exact_price(), sweep.last().exact_price())
+        let goes_on =
+            |sweep: &Sweep| sweep.side == side && is_within(side, trade.exact_price(), sweep.last().exact_price());
+        let mut sweep = match self.open(instrument).is_some_and(goes_on) {
+            true => self.take(instrument),
+            false => Box::new(Sweep { side, trades: Vec::new(), remainder: None }),
         };
-        if let Some(sweep) = self.open.as_mut().filter(goes_on) {
-            self.following.drain(..).for_each(&mut *self.emit);
-            sweep.trades.push(trade);
-        } else {
-            self.close();
-            (self.open, self.instrument) = (Some(Sweep { side, trades: vec![trade], remainder: None }), instrument);
-        }
+        sweep.trades.push(trade);
+        self.open.insert(instrument, self.steps.len());
+        self.steps.push(Some(Step::Sweep(sweep)));
     }
 
     fn arrive(&mut self, instrument: u32, order: Arrival) {
-        let steps = order.steps(order.lots);
-        let Some(sweep) = &mut self.open else { return steps.for_each(&mut *self.emit) };
-        let (last, limit) = (sweep.last().exact_price(), 100 * order.price);
-        let is_beyond_last = is_within(sweep.side, limit, last);
-        let is_deeper = order.side != sweep.side && is_beyond_last && limit != last;
-        if instrument != self.instrument || is_deeper && matches!(order.step, Step::New(..)) {
-            self.following.extend(steps); // such as a level that comes into the file's view
-        } else if order.side == sweep.side && is_beyond_last {
-            sweep.remainder = Some(order);
-            self.close();
-        } else {
-            self.close();
-            steps.for_each(&mut *self.emit);
+        if let Some(sweep) = self.open(instrument) {
+            let (last, limit) = (sweep.last().exact_price(), 100 * order.price);
+            let is_beyond_last = is_within(sweep.side, limit, last);
+            if order.side == sweep.side && is_beyond_last {
+                let sweep = Sweep { remainder: Some(order), ..*self.take(instrument) };
+                return self.steps.push(Some(Step::Sweep(Box::new(sweep))));
+            }
+            // A deeper order may be a level that comes into the file's view.
+            if !(is_beyond_last && limit != last && matches!(order.step, Step::New(..))) {
+                self.open.remove(&instrument);
+            }
         }
+        self.steps.extend(order.steps(order.lots).map(Some));
     }
 
-    fn step(&mut self, step: Step) {
+    fn step(&mut self, instrument: u32, step: Step) {
         let changed = match step {
             Step::Cancel(cancel) | Step::End(cancel) => Some(cancel.orig_cl_ord_id),
             Step::Reduce(reduce) | Step::Execute(reduce) => Some(reduce.orig_cl_ord_id),
             _ => None,
         };
         let is_unrelated = |(sweep, id): (&Sweep, u64)| sweep.makers().all(|maker| maker.id != id);
-        if self.open.as_ref().zip(changed).is_some_and(is_unrelated) {
-            self.following.push(step);
-        } else {
-            self.close();
-            (self.emit)(step);
+        if !self.open(instrument).zip(changed).is_some_and(is_unrelated) {
+            self.open.remove(&instrument);
+        }
+        self.steps.push(Some(step));
+    }
+
+    fn open(&self, instrument: u32) -> Option<&Sweep> {
+        match &self.steps[*self.open.get(&instrument)?] {
+            Some(Step::Sweep(sweep)) => Some(sweep),
+            _ => None,
         }
     }
 
-    fn close(&mut self) {
-        if let Some(sweep) = self.open.take() {
-            (self.emit)(Step::Sweep(Box::new(sweep)));
-            self.following.drain(..).for_each(&mut *self.emit);
+    fn take(&mut self, instrument: u32) -> Box<Sweep> {
+        match self.open.remove(&instrument).and_then(|index| self.steps[index].take()) {
+            Some(Step::Sweep(sweep)) => sweep,
+            _ => unreachable!("the instrument has an open sweep"),
         }
     }
 }

@@ -8,7 +8,7 @@
 use super::hours::Hours;
 use super::imports::Import;
 use super::instant::{self, Execution, Heads, Item, Market, Priority};
-use super::step::{Arrival, Maker, Message, Owner, Step, Trade};
+use super::step::{Arrival, Maker, Message, Owner, Step, Trade, opposite};
 use super::units::Target;
 use crate::import::log_builder::BOOK_SESSION;
 use engine::command::{
@@ -327,7 +327,11 @@ impl Player {
     fn passed_over(&self, fill: &Fill) -> Vec<u64> {
         let arrival = |id: u64| self.resting.get(&id).map(|order| order.priority.arrival);
         let is_older = |id: &u64| arrival(*id).zip(arrival(fill.maker.order_id)).is_some_and(|(it, maker)| it < maker);
-        self.import.iter().flat_map(|import| import.moved_at(fill)).filter(is_older).collect()
+        self.moved_at(fill.instrument, opposite(fill.taker_side), fill.price).filter(is_older).collect()
+    }
+
+    fn moved_at(&self, instrument: u32, side: Side, price: i64) -> impl Iterator<Item = u64> {
+        self.import.iter().flat_map(move |import| import.moved_at((instrument, side.into(), price)))
     }
 
     /// Notes an order's part in a reported trade.
@@ -349,7 +353,9 @@ impl Player {
     fn market(&self, engine: &Engine, instrument: u32) -> Market {
         let head = |side| {
             let (price, ..) = engine.levels(instrument, side, 1).next()?;
-            Some(self.resting.get(&engine.queue(instrument, side, price).next()?.order_id)?.priority)
+            let first = engine.queue(instrument, side, price).next()?.order_id;
+            let orders = self.moved_at(instrument, side, price).chain([first]).filter_map(|id| self.resting.get(&id));
+            orders.map(|order| order.priority).min_by_key(|priority| priority.arrival)
         };
         Market { phase: self.targets[&instrument].phase, heads: Heads([Side::Buy, Side::Sell].map(head)) }
     }

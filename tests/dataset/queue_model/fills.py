@@ -2,7 +2,6 @@
 
 from collections import Counter
 from dataclasses import replace
-from fractions import Fraction
 from itertools import takewhile
 from typing import NamedTuple
 
@@ -204,7 +203,7 @@ class Queues:
         bid, ask = self.book.queues[BUY][0].price, self.book.queues[SELL][0].price
         bids, offers = self.book.within(BUY, ask), self.book.within(SELL, bid)
         results = {}
-        for price in range(ask, bid + 1, self.tick):
+        for price in {order.price for order in bids + offers}:
             demand, supply = (sum(it.quantity for it in queue if it.is_within(price)) for queue in (bids, offers))
             results[price] = min(demand, supply), demand - supply
         volume, least = max((volume, -abs(surplus)) for volume, surplus in results.values())
@@ -214,7 +213,7 @@ class Queues:
         elif all(results[price][1] < 0 for price in prices):
             price = min(prices)
         else:
-            reference = self.last_price or Fraction(bid + ask, 2)
+            reference = self.last_price or (min(prices) + max(prices)) // (2 * self.tick) * self.tick
             price = min(prices, key=lambda price: (abs(price - reference), -price))
         for queue in (bids, offers):
             lots = volume
