@@ -4,6 +4,7 @@ Stale orders and crossed books are treated as docs/guides/importing.md describes
 number, which it keeps through replaces.
 """
 
+from collections import deque
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from itertools import count, groupby
@@ -11,6 +12,9 @@ from typing import Literal
 
 from tests.dataset.queue_model.book import Book, Order, Rank
 from tests.dataset.queue_model.source_files import BUY, NO_SIDE, SELL, Row
+
+AUCTION_NS_MAX = 10**6
+"""The longest time over which the messages of one auction are spread."""
 
 
 @dataclass
@@ -109,11 +113,14 @@ class Recording:
         self.unseen_prices: dict[int, int] = {}
         """The limits that replaces gave to orders older than the file."""
         self.is_halted, self.phase = False, "continuous"
+        self.time_ns, self.trades = 0, deque[Row]()
+        """The trades that are still to come."""
 
     def play(self, rows: list[Row]) -> Iterator[tuple[int, list[Event]]]:
         """Yield each timestamp with its events."""
+        self.trades = deque(row for row in rows if row.kind in ("trade", "cross", "cross_fill"))
         for time_ns, group in groupby(rows, lambda row: row.time_ns):
-            pending, events = list(group), []
+            pending, events, self.time_ns = list(group), [], time_ns
             while pending:
                 if self.is_auction(pending[0], pending):
                     parts = [row for row in pending if row.price == pending[0].price and self.is_auction(row, pending)]
@@ -121,6 +128,8 @@ class Recording:
                     events += self.auction(parts)
                 else:
                     events += self.apply(pending.pop(0), pending)
+                while self.trades and self.trades[0].time_ns <= time_ns and self.trades[0] not in pending:
+                    self.trades.popleft()
                 events += self.resume_if_possible()
             filled = {event.order for event in events if isinstance(event, Trade) and event.ends_order}
             for event in events:
@@ -134,8 +143,16 @@ class Recording:
             yield Phase(name)
 
     def resume_if_possible(self) -> Iterator[Event]:
-        if not self.is_halted and not self.book.is_crossed():
+        if not self.is_halted and not self.book.is_crossed() and not self.awaits_auction():
             yield from self.set_phase("continuous")
+
+    def awaits_auction(self) -> bool:
+        """True if the next trade is that of an auction, which has in effect begun."""
+        if not self.trades:
+            return False
+        if (row := self.trades[0]).may_be_cross:
+            return row.time_ns == self.time_ns and (row.kind == "cross_fill" or row.side == NO_SIDE)
+        return row.kind != "trade" and row.time_ns - self.time_ns <= AUCTION_NS_MAX
 
     def find(self, order_id: int) -> Order | None:
         order = self.live.get(order_id)

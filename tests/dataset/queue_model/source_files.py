@@ -12,7 +12,7 @@ BUY, SELL, NO_SIDE = 1, -1, 0
 UNITS_PER_DOLLAR = 10_000
 
 
-@dataclass
+@dataclass(eq=False)
 class Row:
     """A message. `kind` is add, reduce, delete, replace, modify, trade, cross, cross_fill, halt or resume."""
 
