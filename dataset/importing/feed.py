@@ -59,6 +59,8 @@ class Feed(ABC):
     """The options that apply to the format, besides `format` and `symbol`."""
     passes: int = 1
     """The number of passes over each file."""
+    states_hours: bool = False
+    """True if the files show each close: by status records, or because each is a day."""
     member: ClassVar[str] = "message"
     """Name fragment that selects the file to read when a zip archive holds several."""
 

@@ -23,7 +23,7 @@ from seriatim.dataset.importing.new_journal import NewJournal, new_journal
 from seriatim.dataset.importing.numeric_text import cells_of, is_header_line, number_of, split
 from seriatim.dataset.importing.price_levels import check_not_levels, holds_levels
 from seriatim.dataset.importing.report import FindingCallback, ImportReport
-from seriatim.dataset.importing.rows import MARKET_ROW
+from seriatim.dataset.importing.rows import MARKET_ROW, Action
 from seriatim.dataset.importing.status_files import StatusFiles, status_reader
 from seriatim.dataset.times import SECOND_NS, format_time
 from seriatim.engine.sizes import size_parts
@@ -44,6 +44,9 @@ OTHER_FORMATS = {
 }
 AHEAD_MAX_NS = 60 * SECOND_NS
 """How far a message's time may lie in the future. A node's clock would continue from the journal's last time."""
+HOURS_ACTIONS = Action.PRE_OPEN, Action.OPEN, Action.CLOSE
+SESSION_MAX_NS = 16 * 3_600 * SECOND_NS
+"""Files that span more than this may have a close. Nasdaq trades for so long."""
 ORDERING_SHARE = 0.2
 """The part of the progress that stands for the pass which orders several files."""
 
@@ -162,6 +165,7 @@ def _order_files(feed: Feed, statuses: dict[Path, type[MboFeed]], on_progress: C
     if ordered := {span.path: statuses[span.path] for span in in_time_order(s for s in spans if s.path in statuses)}:
         assert isinstance(feed, MboFeed)
         feed.merge = StatusFiles(feed, ordered, orders[0].first_ns, orders[-1].last_ns).merge
+        feed.states_hours = True
 
 
 def _check_times(feed: Feed, rows: np.ndarray) -> None:
@@ -180,6 +184,7 @@ class _Import:
         self._importer = Importer(feed.crossing)
         self._declared = 0
         self._first_ns: int | None = None
+        self._states_hours = False
 
     def apply(self, rows: np.ndarray) -> None:
         for terms in self._feed.instruments[self._declared :]:
@@ -192,16 +197,18 @@ class _Import:
             if self._importer.state().seq >= self._journal.next_snapshot_seq:
                 self._journal.add_snapshot(*self._snapshot())
             _check_times(self._feed, rows)
-            self._first_ns = self._first_ns or self._start(int(rows["time_ns"][0]))
+            self._first_ns = self._first_ns or self._start(rows)
             if self._feed.depth is None:
                 self._importer.apply(rows)
             else:
                 self._importer.apply_with_depth(rows, self._feed.depth.ravel())
             self._take_output()
 
-    def _start(self, first_ns: int) -> int:
+    def _start(self, rows: np.ndarray) -> int:
         """Pass on the coverage and any file of trades, and return the journal's first time."""
-        self._importer.set_book_tag(self._feed.coverage.tag)
+        first_ns, has_status = int(rows["time_ns"][0]), bool(np.isin(rows["action"], HOURS_ACTIONS).any())
+        self._states_hours = has_status or self._feed.states_hours
+        self._importer.describe(self._feed.coverage.tag, self._states_hours)
         if self._feed.options.trades is None or not len(tape := self._feed.tape):
             return first_ns
         _check_times(self._feed, tape)
@@ -240,6 +247,11 @@ class _Import:
                 "check that the status records cover every day"
             )
         (data, state), trades, volumes = self._snapshot(), self._importer.trades, self._importer.volumes()
+        if not self._states_hours and state.time_ns - self._first_ns > SESSION_MAX_NS:
+            feed.notes.append(
+                "no trading hours are stated, so a backtest ends a day after 8 quiet hours or after 24 hours, and misses "
+                "a shorter break; for Databento's data, add the files of the schema status"
+            )
         del self._importer  # free its memory before the snapshot is loaded for verification
         self._journal.add_last_snapshot(data, state)
         return {

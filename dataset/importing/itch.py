@@ -42,6 +42,7 @@ class ItchFeed(StockFeed):
     name = "itch"
     crossing = Crossing.SUSPEND
     supported = ("date", "zone", "tick_size")
+    states_hours = True
     member = "itch"
 
     def batches(self) -> Generator[np.ndarray]:

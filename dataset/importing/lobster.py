@@ -30,6 +30,7 @@ class LobsterFeed(StockFeed):
     name = "lobster"
     crossing = Crossing.REMOVE_STALE
     supported = ("date", "zone", "tick_size", "order_book", "no_order_book")
+    states_hours = True
 
     def batches(self) -> Generator[np.ndarray]:
         coverages = []

@@ -17,3 +17,5 @@ mod snapshots;
 mod stale_orders;
 mod tape;
 mod trade_sides;
+
+pub(crate) use phases::AUCTION_DURATION_MAX_NS;

@@ -100,9 +100,9 @@ impl Builder {
         self.keeps_busted_prices = version < BUSTS_CORRECT_PRICES;
     }
 
-    /// Lets an instrument that is listed later start with these statistics, as in a log that begins during the day.
-    pub fn carry_over(&mut self, instrument: u32, statistics: Statistics) {
-        self.days.settled.insert(instrument, statistics);
+    /// Lets instruments that are listed later start with these statistics, as in a log that begins during the day.
+    pub fn carry_over(&mut self, statistics: &[(u32, Statistics)]) {
+        self.days.settled.extend(statistics.iter().copied());
     }
 
     /// Begins a new trading day for every instrument that is not closed, as if it had closed and opened again.

@@ -20,6 +20,7 @@ import uvloop
 
 from seriatim._common.virtual import LIBRARY_THREADS, VIRTUAL, not_simulated, require_real_time
 from seriatim._core import simulator as core
+from seriatim.simulator.loop.exit_handlers import guard_exit_handlers
 
 EXECUTOR = "use asyncio.to_thread, a ThreadPoolExecutor or a ProcessPoolExecutor"
 THREAD = "start a thread of its own", EXECUTOR
@@ -89,6 +90,7 @@ def refuse_tcp(descriptor: Any) -> None:
 @cache
 def _add_guards() -> None:
     sys.addaudithook(_audit)
+    guard_exit_handlers()
     refuse_method(BaseProcess, "start", *PROCESS)
     refuse_method(Pool, "_check_running", "use a pool of `multiprocessing`", EXECUTOR)
     for loop in BaseSelectorEventLoop, uvloop.Loop:

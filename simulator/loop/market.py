@@ -20,7 +20,7 @@ class Publisher:
 
     def __init__(self, scheduler: Scheduler) -> None:
         self.scheduler, self.replica = scheduler, MarketReplica(BacktestVenue.FEED)
-        cast("BacktestVenue", scheduler.host).prepare(self.replica._attachment)
+        cast("BacktestVenue", scheduler.host).carry_over_to(self.replica._attachment)
         self.blocks = 0
         self.lines: list[Line] = []
 

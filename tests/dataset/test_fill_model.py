@@ -6,11 +6,13 @@ from collections.abc import Callable, Iterator
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 import pytest
 
 from seriatim import AsyncClient, Client, backtest, open_journal
+from seriatim.dataset.backtesting.result import Backtest
 from seriatim.dataset.playing.playback import Playback
 from seriatim.dataset.playing.targets import find_targets
 from seriatim.dataset.source import JournalRange
@@ -64,7 +66,7 @@ def stop(cl_ord_id: int, side: Side, quantity: int, price: int) -> NewOrder:
     return NewOrder(cl_ord_id, 1, side, quantity, ord_type=OrdType.STOP, stop_price=price)
 
 
-def backtested(journal: Path, *orders: NewOrder, at_s: float = 1, **options: str) -> Fills:
+def run(journal: Path, *orders: NewOrder, at_s: float = 1, **options: str) -> Backtest:
     async def program() -> None:
         async with AsyncClient() as client:
             await asyncio.sleep(START.timestamp() + at_s - time.time())
@@ -72,7 +74,11 @@ def backtested(journal: Path, *orders: NewOrder, at_s: float = 1, **options: str
                 await client.call(order)
             await asyncio.Event().wait()
 
-    fills = backtest(journal, program, **options).fills.to_pylist()
+    return backtest(journal, program, **options)
+
+
+def backtested(journal: Path, *orders: NewOrder, **options: Any) -> Fills:
+    fills = run(journal, *orders, **options).fills.to_pylist()
     return summed((fill["client_order_id"], fill["quantity"], fill["price"]) for fill in fills)
 
 
@@ -86,6 +92,7 @@ def summed(fills: Iterator[tuple]) -> Fills:
 BOOK = "0 A B 100 10 1", "0 A B 98 100 2", "0 A A 110 100 3"
 CROSSED = "0 A B 100 40 1", "0 A A 100 40 2", "0 A A 103 5 3", "0 A B 97 5 4"
 BOTH_FILLED = auction(100, 40, ("B", 1, 40), ("A", 2, 40))
+WITH_UNKNOWN_ORDER = "5 T A 100 20 0", "5 F B 100 4 77", "5 F B 100 10 1", "5 C B 100 10 1"
 CASES: dict[str, tuple[list[str], list[NewOrder], Fills]] = {
     "a hidden trade meets a better bid first": (
         [*BOOK, "5 T A 102 30 0"],
@@ -153,6 +160,36 @@ CASES: dict[str, tuple[list[str], list[NewOrder], Fills]] = {
         [buy(1, 5, 103), buy(2, 5, 102)],
         [(1, 5, 103)],
     ),
+    "the fills of an aggressor may be listed in any order": (
+        [*BOOK, "2 A B 100 9 5", *executed(5, "A", 100, (5, 9), (1, 10))],
+        [buy(1, 5, 100)],
+        [(1, 5, 100)],
+    ),
+    "orders that were passed over keep their order": (
+        [
+            *(*BOOK, "0 A B 100 5 6", "2 A B 100 9 5"),
+            *executed(4, "A", 100, (5, 1)),
+            *executed(5, "A", 100, (1, 10), (6, 5), (5, 3)),
+        ],
+        [buy(1, 5, 100)],
+        [(1, 3, 100)],
+    ),
+    "the hidden lots of a trade with an older order come last": (
+        [*BOOK, *WITH_UNKNOWN_ORDER],
+        [buy(1, 20, 100)],
+        [(1, 6, 100)],
+    ),
+    "no order is older than a clear": (["0 R N - 0 0", *BOOK, *WITH_UNKNOWN_ORDER], [buy(1, 20, 100)], [(1, 10, 100)]),
+    "an order that is smaller in a snapshot keeps its place": (
+        [*BOOK, "3 R N - 0 0", "3 A B 100 6 1", "3 A B 98 100 2", "3 A A 110 100 3", *executed(5, "A", 100, (1, 6))],
+        [buy(1, 5, 100)],
+        [],
+    ),
+    "a replace changes an order that was passed over by as much as in the file": (
+        [*BOOK, "0 A B 100 9 5", *executed(4, "A", 100, (5, 4)), "5 M B 107 5 5"],
+        [sell(1, 20, 107)],
+        [(1, 5, 107)],
+    ),
     "a hidden trade triggers a stop": ([*BOOK, "5 T A 102 30 0"], [stop(1, Side.SELL, 5, 102)], [(1, 5, 100)]),
     "a trade between ticks triggers no stop that it has not reached": (
         [*BOOK, "4 T A 105 1 0", "5 T A 102.5 1 0", "6 T B 107.5 1 0"],
@@ -185,6 +222,13 @@ CASES: dict[str, tuple[list[str], list[NewOrder], Fills]] = {
         [buy(1, 10, 100), buy(2, 2, 101)],
         [(1, 5, 100), (2, 2, 100)],
     ),
+    "an auction's total may follow its executions": (
+        [*CROSSED, "2 A B 100 7 5", "2 A A 99 7 6"]
+        + auction(100, 47, ("B", 1, 40), ("B", 5, 7), ("A", 6, 7), ("A", 2, 40))[1:]
+        + ["5.000001 T N 100 47 0"],
+        [buy(1, 10, 100)],
+        [(1, 7, 100)],
+    ),
     "an auction triggers a stop when trading resumes": (
         [*CROSSED, *BOTH_FILLED],
         [stop(1, Side.BUY, 2, 100)],
@@ -195,7 +239,7 @@ CASES: dict[str, tuple[list[str], list[NewOrder], Fills]] = {
 
 
 def imported_case(folder: Path, case: str) -> Path:
-    records = sorted(CASES[case][0], key=lambda record: int(record.split()[0]))
+    records = sorted(CASES[case][0], key=lambda record: float(record.split()[0]))
     return imported(folder, *records, END, symbol=f"CASE{list(CASES).index(case)}")
 
 
@@ -256,7 +300,12 @@ def test_a_day_order_ends_with_its_day_and_another_stays(tmp_path: Path):
 @pytest.mark.parametrize("options", [{}, {"since": "2024-03-01 15:00"}, {"until": "2024-03-01 18:00"}])
 def test_nothing_fills_at_night(tmp_path: Path, options: dict[str, str]):
     journal = imported(tmp_path, *BOOK, END, f"{DAY_S} A B 2 1 998")
-    assert backtested(journal, buy(1, 5, 110), at_s=3_600, **options) == []
+    assert run(journal, buy(1, 5, 110), at_s=3_600, **options).rejects == {"wrong_phase": 1}
+
+
+def test_a_cancel_does_not_shorten_a_night(tmp_path: Path):
+    journal = imported(tmp_path, *BOOK, END, f"{7 * 3_600} C B 98 100 2", f"{14 * 3_600} A B 2 1 998")
+    assert run(journal, buy(1, 5, 110), at_s=3_600).rejects == {"wrong_phase": 1}
 
 
 def test_a_day_order_ends_in_a_market_that_never_closes(tmp_path: Path):

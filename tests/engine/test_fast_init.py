@@ -35,6 +35,10 @@ def test_subclasses_and_replace_work():
     class Tagged(NewOrder):
         tag: str = ""
 
+    class Shadowing(NewOrder):
+        account = 0
+
+    assert Shadowing(3, 1, Side.BUY, 5, account=7).account == 7
     assert (Bid(3).cl_ord_id, Bid(3).price) == (3, None)
     assert replace(Tagged(3, 1, Side.BUY, 5, tag="a"), price=9) == Tagged(3, 1, Side.BUY, 5, 9, tag="a")
 

@@ -1,6 +1,7 @@
 //! The part of the trading day that precedes the start of a backtest.
 
-use dataset::play::{DayEnd, Hours};
+use dataset::import::log_builder::OPENING_FRAMES;
+use dataset::play::TradingDay;
 use engine::ListingStatus;
 use engine::command::TradingPhase;
 use engine::event::Event;
@@ -13,8 +14,8 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Follows a recording, for the statistics that its feed had.
 pub struct EarlierDay {
     builder: Builder,
-    /// `None` unless the journal is an import.
-    pub hours: Option<Hours>,
+    /// `None` if the journal states its hours.
+    pub day: Option<TradingDay>,
     /// The instruments whose day began before the first frame, and whether each has closed since.
     incomplete: BTreeMap<u32, bool>,
 }
@@ -26,21 +27,18 @@ impl EarlierDay {
         let builder = Builder::from_engine(engine, seq, time_ns).expect("an engine's books can be published");
         let listed = instruments.iter().filter(|id| engine.listing_status(**id) == Some(ListingStatus::Listed));
         let incomplete = listed.map(|&id| (id, engine.phase(id) == Some(TradingPhase::Closed))).collect();
-        Self { builder, hours: Hours::of(replica), incomplete }
+        Self { builder, day: TradingDay::of(replica), incomplete }
     }
 
     /// Notes the frame that `replica` has just executed.
     pub fn observe(&mut self, frame: &SequencedFrame, replica: &Replica) {
-        if self.hours.is_none() && frame.seq <= Hours::OPENING_FRAMES {
-            self.hours = Hours::of(replica);
+        if frame.seq <= OPENING_FRAMES {
+            self.day = TradingDay::of(replica);
         }
-        if let Some(hours) = &mut self.hours {
-            if let Some(end) = hours.advance(frame.time_ns) {
-                self.builder.begin_days();
-                // A rollover is counted from the last night, which may be earlier.
-                self.incomplete.retain(|_, is_closed| *is_closed || matches!(end, DayEnd::Rollover(_)));
-            }
-            hours.note(replica.events());
+        if let Some(end) = self.day.as_mut().and_then(|day| day.observe(frame.time_ns, replica.events())) {
+            self.builder.begin_days();
+            // A day of 24 hours is counted from the last night, which may be earlier.
+            self.incomplete.retain(|_, is_closed| *is_closed || !end.is_night);
         }
         for event in replica.events() {
             let Event::PhaseChanged(change) = event else { continue };

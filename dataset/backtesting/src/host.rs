@@ -10,9 +10,8 @@ use client::config::{Claim, SECOND_NS};
 use client::link::Slot;
 use dataset::log_writer::LogWriter;
 use dataset::play::Step;
-use dataset::play::fills::Venue;
+use dataset::play::fills::StepExecutor;
 use engine::rows::LiveOrderRow;
-use marketdata::Builder;
 use marketdata::message::Statistics;
 use sequencer::client::missed::LastEvent;
 use sequencer::replica::Replica;
@@ -59,7 +58,7 @@ pub struct BacktestHost {
     /// The recorder's violation, as of the last step.
     violation: Option<String>,
     /// The statistics with which instruments are listed.
-    carried: Vec<(u32, Statistics)>,
+    pub carried: Vec<(u32, Statistics)>,
 }
 
 impl BacktestHost {
@@ -86,13 +85,7 @@ impl BacktestHost {
     /// Lets the feed continue the statistics of the day before the start.
     pub fn carry_over(&mut self, earlier: &EarlierDay) {
         self.carried = earlier.statistics();
-        let builder = &mut self.node.log.get_mut().feed.builder;
-        self.carried.iter().for_each(|&(instrument, statistics)| builder.carry_over(instrument, statistics));
-    }
-
-    /// Does the same for another builder, which is going to replay the log.
-    pub fn prepare(&self, builder: &mut Builder) {
-        self.carried.iter().for_each(|&(instrument, statistics)| builder.carry_over(instrument, statistics));
+        self.node.log.get_mut().feed.builder.carry_over(&self.carried);
     }
 
     /// Returns true if a step of the next recorded instant, or of the start, may be missing.

@@ -2,8 +2,8 @@
 
 use crate::node::is_program_session;
 use dataset::play::fills::Depth;
-use dataset::play::{is_within, opposite};
-use engine::command::{NewOrder, Side};
+use dataset::play::is_within;
+use engine::command::{NewOrder, Side, opposite};
 use engine::{Engine, QueuedOrder};
 use sequencer::replica::Replica;
 

@@ -3,11 +3,11 @@
 
 use crate::node::{InstantNode, is_program_session};
 use crate::queues::{makers, reaches_program, tradable_lots};
-use dataset::play::fills::{Depth, Venue};
-use dataset::play::{Auction, Message, Owner, Step, Sweep, Totals, Trade, is_within};
+use dataset::play::fills::{Depth, StepExecutor, UNSEEN_ID, UNSEEN_IDS};
+use dataset::play::{Auction, Message, OrderTotals, Owner, Step, Sweep, Trade, accepts_orders, is_within};
 use engine::command::{
     BustTrade, CancelOrder, Command, ExtendedOrder, NewOrder, Optional, ReduceOrder, ReplaceOrder, SetInstrumentRules,
-    Side, TradingPhase,
+    Side,
 };
 use engine::event::{Event, Party};
 use engine::limits::TRADES_KEPT;
@@ -38,7 +38,7 @@ pub struct RecordedTraders {
     sessions: BTreeMap<u32, u32>,
     /// By recorded order id.
     orders: BTreeMap<u64, Entered>,
-    totals: Totals,
+    totals: OrderTotals,
     /// True once the program has a client. Until then, the queues are those of the import.
     has_program: bool,
     /// The instruments, sides and prices of the queues in which [`Replay::move_to_front`] has moved an order.
@@ -67,7 +67,7 @@ impl RecordedTraders {
     }
 
     /// Returns the venue in which they play their steps.
-    pub fn at<'a>(&'a mut self, node: &'a mut InstantNode) -> impl Venue {
+    pub fn at<'a>(&'a mut self, node: &'a mut InstantNode) -> impl StepExecutor {
         Replay { traders: self, node, taken: 0 }
     }
 }
@@ -79,7 +79,7 @@ struct Replay<'a> {
     taken: i64,
 }
 
-impl Venue for Replay<'_> {
+impl StepExecutor for Replay<'_> {
     fn play(&mut self, mut step: Step) {
         self.traders.totals.resolve(&mut step);
         let engine = self.node.engine();
@@ -214,7 +214,7 @@ impl Replay<'_> {
     /// Undoes those moves once there is a program, as soon as the phase allows a replace.
     fn restore_priority(&mut self) {
         let (RecordedTraders { has_program, reordered, .. }, engine) = (&mut *self.traders, self.node.engine());
-        let is_open = |id| !matches!(engine.phase(id), Some(TradingPhase::Halt | TradingPhase::Closed));
+        let is_open = |id| engine.phase(id).is_some_and(accepts_orders);
         let due = BTreeSet::from_iter(reordered.extract_if(.., |(id, ..)| *has_program && is_open(*id)));
         if due.is_empty() {
             return;
@@ -334,7 +334,7 @@ fn keep_latest(ids: &mut BTreeMap<u64, u64>, count: usize) {
 /// Returns the owner's client order id, or another if it cannot be used: early logic versions allowed 0, and an order
 /// keeps its old id if a replace is rejected.
 fn free_id(node: &InstantNode, (session, cl_ord_id): Owner) -> u64 {
-    let mut ids = std::iter::once(cl_ord_id).chain((1 << 62) + node.engine().last_order_id()..);
+    let mut ids = std::iter::once(cl_ord_id).chain(UNSEEN_ID + UNSEEN_IDS + node.engine().last_order_id()..);
     ids.find(|id| *id != 0 && node.engine().order_id_of(session, *id).is_none()).expect("the ids never end")
 }
 

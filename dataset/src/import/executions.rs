@@ -1,11 +1,11 @@
 //! Turns the executions of resting orders into trades, and compares the exchange's priority with the engine's.
 
-use super::importer::{Crossing, Importer, leaves, opposite, price_of, side_of};
+use super::importer::{Crossing, Importer, leaves, price_of, side_of};
 use super::log_builder::{BOOK_SESSION, TAKER_SESSION};
 use super::order_ids::End;
 use super::row::{ABSENT, Action, Finding, MarketRow};
 use engine::LiveOrder;
-use engine::command::{Command, NewOrder, OrdType, ReplaceOrder, Side, TimeInForce, TradeKind, TradingPhase};
+use engine::command::{Command, NewOrder, OrdType, ReplaceOrder, Side, TimeInForce, TradeKind, TradingPhase, opposite};
 
 /// A trade whose fills may still arrive.
 #[derive(Clone, Copy)]
@@ -13,7 +13,7 @@ pub struct OpenTrade {
     row: MarketRow,
     /// The lots that no fill has matched, and their kind.
     rest: i64,
-    /// The part of `rest` that filled orders which the file never showed.
+    /// The part of `rest` that filled orders which may be older than the file.
     unknown: i64,
     kind: TradeKind,
 }
@@ -128,7 +128,8 @@ impl Importer {
         };
         self.report(row, finding);
         if finding == Finding::ExecutionOfUnknownOrder {
-            unknown = unknown.saturating_add(row.quantity.max(0));
+            let is_hidden = row.order == 0 || self.cleared.contains(&row.instrument);
+            unknown = unknown.saturating_add(if is_hidden { 0 } else { row.quantity.max(0) });
         } else if matched != row.quantity && rest != 0 {
             kind = kind_of(finding);
         }

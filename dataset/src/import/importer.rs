@@ -13,7 +13,7 @@ use super::trade_sides::TradeSides;
 use engine::LiveOrder;
 use engine::command::{
     CancelOrder, Command, Instrument, NewOrder, OrdType, ReduceOrder, ReplaceOrder, Side, TimeInForce, TradeKind,
-    TradingPhase,
+    TradingPhase, opposite,
 };
 use engine::event::Event;
 use engine::index::Secret;
@@ -85,6 +85,8 @@ pub struct Importer {
     lookahead: Lookahead,
     /// The instrument and time of the last message, if it was a new order.
     pub(super) run_of_adds: Option<(u32, i64)>,
+    /// The instruments whose book was cleared, so that no order is older than the file.
+    pub(super) cleared: BTreeSet<u32>,
     has_executions: bool,
     has_rejects: bool,
     pub(super) has_rounding: bool,
@@ -115,6 +117,7 @@ impl Importer {
             pending: VecDeque::new(),
             lookahead: Lookahead::default(),
             run_of_adds: None,
+            cleared: BTreeSet::new(),
             has_executions: false,
             has_rejects: false,
             has_rounding: false,
@@ -128,9 +131,9 @@ impl Importer {
         self.declared.insert(terms.id, terms);
     }
 
-    /// Sets the client tag of the session of the file's orders, before the first message.
-    pub fn set_book_tag(&mut self, tag: [u8; 16]) {
-        self.log.book_tag = tag;
+    /// Records what the files cover, before the first message. `book_tag` is the client tag of their orders' session.
+    pub fn describe(&mut self, book_tag: [u8; 16], states_hours: bool) {
+        (self.log.book_tag, self.log.states_hours) = (book_tag, states_hours);
     }
 
     /// Imports the next message, possibly together with later ones.
@@ -554,10 +557,6 @@ impl Importer {
 
 pub(super) fn side_of(row: &MarketRow) -> Side {
     Side::from(row.side)
-}
-
-pub(super) fn opposite(side: Side) -> Side {
-    if side == Side::Buy { Side::Sell } else { Side::Buy }
 }
 
 /// Returns true if an order of this side has priority at `price` over one at `other`.

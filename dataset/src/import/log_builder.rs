@@ -22,6 +22,24 @@ pub const TAKER_SESSION: u32 = 2;
 /// The ids and the names of those sessions.
 pub const SESSIONS: [(u32, &[u8]); 2] = [(BOOK_SESSION, b"book"), (TAKER_SESSION, b"takers")];
 
+/// The number of frames after which a journal is known to be an import: its epoch and its sessions.
+pub const OPENING_FRAMES: u64 = 1 + SESSIONS.len() as u64;
+/// The client tag of [`TAKER_SESSION`] if the files state their trading hours.
+const STATED_HOURS: [u8; 16] = *b"stated hours\0\0\0\0";
+
+/// Returns true if a journal has the sessions of an import.
+pub fn is_import(replica: &Replica) -> bool {
+    SESSIONS.iter().all(|(id, name)| {
+        let own = replica.sessions().get(*id).and_then(|session| session.name.as_deref());
+        own.and_then(|own| own.strip_prefix(*name)).is_some_and(|padding| padding.iter().all(|byte| *byte == 0))
+    })
+}
+
+/// Returns true if an import's phases are all of its trading hours.
+pub fn states_hours(replica: &Replica) -> bool {
+    replica.sessions().get(TAKER_SESSION).is_some_and(|session| session.tag == STATED_HOURS)
+}
+
 /// Returns the client tag of [`BOOK_SESSION`], or zeros.
 pub fn book_tag(replica: &Replica) -> [u8; 16] {
     replica.sessions().get(BOOK_SESSION).map_or([0; 16], |session| session.tag)
@@ -36,12 +54,20 @@ pub struct LogBuilder {
     pub(super) volumes: Vec<Volume>,
     /// The client tag of [`BOOK_SESSION`], which states the part of the book that the file covers.
     pub(super) book_tag: [u8; 16],
+    pub(super) states_hours: bool,
 }
 
 impl LogBuilder {
     /// Creates an empty log. `replica` must be new.
     pub fn new(replica: Replica, secret: Secret) -> Self {
-        Self { replica, writer: LogWriter::new(secret), time_ns: 0, volumes: Vec::new(), book_tag: [0; 16] }
+        Self {
+            replica,
+            writer: LogWriter::new(secret),
+            time_ns: 0,
+            volumes: Vec::new(),
+            book_tag: [0; 16],
+            states_hours: false,
+        }
     }
 
     /// Removes and returns the sealed blocks.
@@ -88,7 +114,11 @@ impl LogBuilder {
             })
         });
         for (session, name) in SESSIONS {
-            let tag = if session == BOOK_SESSION { self.book_tag } else { [0; 16] };
+            let tag = match session {
+                BOOK_SESSION => self.book_tag,
+                _ if self.states_hours => STATED_HOURS,
+                _ => [0; 16],
+            };
             self.node_command(|body| {
                 message!(open_session_codec::OpenSessionEncoder, body, |open| {
                     open.session(session).session_epoch(FIRST).instance(0).user(&OPERATOR).roles(ALL_ROLES);

@@ -5,7 +5,7 @@ use super::row::{Action, EVERY_INSTRUMENT, MarketRow};
 use engine::command::{Side, TradingPhase};
 
 /// Longest time over which the messages of one auction are spread, if they are marked as an auction's.
-const AUCTION_DURATION_MAX_NS: u64 = 1_000_000;
+pub const AUCTION_DURATION_MAX_NS: u64 = 1_000_000;
 
 /// The part of the exchange's day.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
@@ -96,7 +96,10 @@ impl Importer {
         let is_status = |action| matches!(action, Action::List | Action::Halt | Action::Resume | Action::Close);
         if status.hours == Hours::Night && !Action::of(next.action).is_some_and(is_status) {
             status.hours = Hours::Open;
-            self.update_phase(next);
+            // The opening book of an order book file enters first, because its orders have not just arrived.
+            if !self.depth.is_given {
+                self.update_phase(next);
+            }
         }
     }
 

@@ -11,6 +11,7 @@ impl Importer {
     pub(super) fn clear(&mut self, row: &MarketRow) {
         let kept = self.take_repeated_orders(row);
         self.clear_except(row.instrument, &kept);
+        self.cleared.insert(row.instrument);
     }
 
     /// Ends a day whose orders do not outlive it. The next day uses their ids and its match numbers again.
@@ -50,6 +51,7 @@ impl Importer {
     }
 
     /// Drops the snapshot's messages that repeat the front of each queue, and returns their client order ids.
+    /// An order that has become smaller keeps its place too.
     fn take_repeated_orders(&mut self, first: &MarketRow) -> BTreeSet<u64> {
         let (mut kept, mut queues) = (BTreeSet::new(), BTreeMap::new());
         for index in 0..self.pending.len() {
@@ -60,12 +62,13 @@ impl Importer {
                 break;
             }
             let same = self.live(self.key(&row));
-            let same = same.filter(|order| (price_of(order), leaves(order)) == (row.price, row.quantity));
+            let same = same.filter(|order| price_of(order) == row.price && (1..=leaves(order)).contains(&row.quantity));
             let queue = queues.entry((row.side, row.price));
             let queue = queue.or_insert_with(|| self.queue(instrument, side, row.price).into_iter());
             // A miss exhausts the queue, so that the later orders are entered behind this one.
             if let Some(id) = queue.find(|&id| same.is_some_and(|order| order.cl_ord_id == id)) {
                 kept.insert(id);
+                same.inspect(|order| self.reduce_or_cancel(order, leaves(order) - row.quantity));
                 self.pending[index].action = 0;
             }
         }

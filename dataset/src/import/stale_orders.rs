@@ -1,10 +1,10 @@
 //! Finds and cancels stale orders, which left the exchange's book without a message, and restores those that did not.
 
-use super::importer::{Crossing, Importer, is_better, leaves, opposite, price_of};
+use super::importer::{Crossing, Importer, is_better, leaves, price_of};
 use super::order_ids::OrderKey;
 use super::row::{ABSENT, Action, Finding, MarketRow};
 use engine::LiveOrder;
-use engine::command::{Side, TradingPhase};
+use engine::command::{Side, TradingPhase, opposite};
 
 /// Longest delay between a crossing order and the report of its execution.
 pub(super) const REPORT_DELAY_MAX_NS: i64 = 1_000_000_000;

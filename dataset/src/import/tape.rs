@@ -1,10 +1,10 @@
 //! Makes the journal's trades those of the tape: a second file, which lists the exchange's trades.
 
-use super::importer::{Importer, is_better, leaves, opposite, price_of};
+use super::importer::{Importer, is_better, leaves, price_of};
 use super::order_ids::{End, OrderKey};
 use super::row::{Action, Finding, MarketRow};
 use super::stale_orders::REPORT_DELAY_MAX_NS;
-use engine::command::{Side, TimeInForce, TradeKind};
+use engine::command::{Side, TimeInForce, TradeKind, opposite};
 use std::collections::BTreeSet;
 
 /// Tolerance for rounded quantities. An order's last fill has the rounding errors of all its counterparties.

@@ -1,10 +1,10 @@
 //! Counts a trade once in a file of order events, which may have a row for either of its orders, or for both.
 
-use super::importer::{Importer, is_better, opposite, price_of, side_of};
+use super::importer::{Importer, is_better, price_of, side_of};
 use super::order_ids::End;
 use super::row::{ABSENT, Action, Finding, MarketRow};
 use super::stale_orders::REPORT_DELAY_MAX_NS;
-use engine::command::Side;
+use engine::command::{Side, opposite};
 use std::collections::BTreeMap;
 
 /// The trading at one price and time.

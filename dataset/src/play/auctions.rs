@@ -1,6 +1,6 @@
 //! Finds the auctions among the events of one timestamp. Market data lists only their executions and totals.
 
-use super::fills::{UNSEEN_ID, unseen_order};
+use super::fills::{UNSEEN_ID, UNSEEN_IDS, unseen_order};
 use super::instant::{Execution, Heads, Item};
 use super::step::{Auction, Step, Trade, is_within};
 use engine::command::{NewOrder, SetLastPrice, SetPhase, Side, TimeInForce, TradeKind, TradingPhase};
@@ -88,7 +88,7 @@ impl Run {
         let is_collecting = !matches!(self.phase, TradingPhase::Continuous | TradingPhase::Halt);
         let phase = |phase| (!is_collecting).then_some(Step::Phase(SetPhase { instrument: Some(instrument), phase }));
         let (mut steps, mut ends) = (Vec::from_iter(phase(TradingPhase::PreOpen)), Vec::new());
-        let mut unseen_ids = UNSEEN_ID + 1..;
+        let mut unseen_ids = UNSEEN_ID + 1..UNSEEN_ID + UNSEEN_IDS;
         for side in [Side::Buy, Side::Sell] {
             let mut lots = volume;
             let head = self.heads.of(side).map_or(price, |head| head.price);
@@ -103,7 +103,7 @@ impl Run {
                 }
             }
             for (limit, lots) in [((marginal + ahead).clamp(1, PRICE_MAX_TICKS), lots), (marginal, volume - lots)] {
-                let cl_ord_id = unseen_ids.next().expect("the ids never end");
+                let cl_ord_id = unseen_ids.next().expect("there are two ids for each side");
                 let order = unseen_order(instrument, side, limit, lots);
                 let order = NewOrder { cl_ord_id, time_in_force: TimeInForce::GoodTillCancel, ..order };
                 if lots > 0 {

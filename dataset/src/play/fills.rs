@@ -9,6 +9,8 @@ use engine::limits::{PRICE_MAX_TICKS, QUANTITY_MAX_LOTS};
 
 /// The id of the orders that stand for parties which the recording has no order for. No order id is this large.
 pub const UNSEEN_ID: u64 = 1 << 62;
+/// The number of such ids: one for an aggressor, and two for each side of an auction.
+pub const UNSEEN_IDS: u64 = 5;
 
 /// How far an aggressor goes into the book.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -20,7 +22,7 @@ pub enum Depth {
 }
 
 /// A venue that repeats a recording.
-pub trait Venue {
+pub trait StepExecutor {
     /// Executes a step, with this module's help if it is a sweep or a trade.
     fn play(&mut self, step: Step);
 
@@ -49,7 +51,7 @@ pub fn unseen_order(instrument: u32, side: Side, limit: i64, quantity: i64) -> N
 
 impl Sweep {
     /// Plays the aggressor. Its hidden counterparties are not in the book, so they get their lots at their prices.
-    pub fn play(&self, venue: &mut impl Venue) {
+    pub fn play(&self, venue: &mut impl StepExecutor) {
         let (side, last) = (self.side, self.last());
         let remainder = self.remainder.as_ref().map_or(0, |order| order.lots);
         let mut left =
@@ -102,7 +104,7 @@ impl Sweep {
 impl Trade {
     /// Plays a trade that only orders ahead of every recorded one can take part in. If its side is unknown, it was a
     /// sale into any bid that it reaches, or else a purchase.
-    pub fn play(&self, venue: &mut impl Venue) {
+    pub fn play(&self, venue: &mut impl StepExecutor) {
         let (mut left, mut taking_side) = (self.report.quantity, Side::Sell);
         for side in [Side::Sell, Side::Buy].into_iter().filter(|side| self.side.is_none_or(|known| known == *side)) {
             if left == self.report.quantity {
@@ -150,7 +152,7 @@ impl Trade {
     }
 
     /// Offers `lots` to the orders that come before the trade's resting party. Returns how many they take.
-    fn take(&self, venue: &mut impl Venue, side: Side, lots: i64, depth: Depth) -> i64 {
+    fn take(&self, venue: &mut impl StepExecutor, side: Side, lots: i64, depth: Depth) -> i64 {
         match self.reach(side) {
             limit @ 1..=PRICE_MAX_TICKS if lots > 0 => {
                 venue.take(unseen_order(self.report.instrument, side, limit, lots), depth)
@@ -160,7 +162,7 @@ impl Trade {
     }
 
     /// Reports as much of the trade as the aggressor has `left`, and returns those lots.
-    fn report(&self, venue: &mut impl Venue, left: i64) -> i64 {
+    fn report(&self, venue: &mut impl StepExecutor, left: i64) -> i64 {
         let quantity = self.report.quantity.min(left);
         if quantity > 0 {
             venue.play(Step::Report(ReportTrade { quantity, ..self.report }, self.session));

@@ -1,8 +1,8 @@
 //! The events of one timestamp, and the aggressors among them. Market data lists an aggressor's trades one by one.
 
 use super::auctions;
-use super::step::{Arrival, Step, Sweep, Trade, is_within, opposite};
-use engine::command::{ReduceOrder, SetPhase, Side, TradingPhase};
+use super::step::{Arrival, Step, Sweep, Trade, is_within};
+use engine::command::{ReduceOrder, SetPhase, Side, TradeKind, TradingPhase, opposite};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A place in the book.
@@ -55,6 +55,14 @@ pub enum Item {
     /// A change of phase, and the phase before it.
     Phase(SetPhase, TradingPhase),
     Step(Step),
+}
+
+impl Item {
+    /// Returns true for an auction's trade, and for an execution, which may be a part of one.
+    pub fn may_be_auction(&self) -> bool {
+        matches!(self, Self::Execution(..))
+            || matches!(self, Self::Trade(it, ..) if it.report.kind == TradeKind::Auction)
+    }
 }
 
 /// Turns the items of one timestamp, each with its instrument, into steps.

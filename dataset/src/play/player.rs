@@ -5,18 +5,21 @@
 //! as an expiry or a disconnect, becomes a cancel. A stop order is sent at its recorded trigger time. Whatever other
 //! traders do, a recorded order does not outlive its recorded end.
 
-use super::hours::Hours;
+use super::hours::TradingDay;
 use super::imports::Import;
 use super::instant::{self, Execution, Heads, Item, Market, Priority};
-use super::step::{Arrival, Maker, Message, Owner, Step, Trade, opposite};
+use super::nights::Nights;
+use super::step::{Arrival, Maker, Message, Owner, Step, Trade};
 use super::units::Target;
-use crate::import::log_builder::BOOK_SESSION;
+use crate::import::AUCTION_DURATION_MAX_NS;
+use crate::import::log_builder::{BOOK_SESSION, OPENING_FRAMES, is_import};
 use engine::command::{
     AmendInstrument, Attributes, CancelOrder, Command, DelistInstrument, ExtendedOrder, Instrument, NewOrder, OrdType,
     ReduceOrder, ReplaceOrder, SelfTradePrevention, SetLastPrice, SetPhase, Side, TimeInForce, TradeKind, TradingPhase,
+    opposite,
 };
 use engine::event::{CancelReason, Event, Fill, Replaced, Uncrossed};
-use engine::{Engine, ListingStatus, LiveOrder};
+use engine::{Engine, ListingStatus};
 use messages::{publish_codec, set_last_price_codec};
 use sequencer::log::frame::SequencedFrame;
 use sequencer::log::publish::Publish;
@@ -60,10 +63,10 @@ pub struct Player {
     pub(super) targets: BTreeMap<u32, Target>,
     /// The first seq to play; `None` once the books are set up.
     first_seq: Option<u64>,
-    /// By order id.
+    /// The orders that may be resting in the target, by recorded order id.
     resting: BTreeMap<u64, Resting>,
     /// By order id: recorded fills that the live order does not have, because they were before the start.
-    filled_before: BTreeMap<u64, i64>,
+    pub(super) filled_before: BTreeMap<u64, i64>,
     /// The untriggered stop orders, by order id.
     stops: BTreeMap<u64, (ExtendedOrder, Owner)>,
     /// The orders that the current matching has ended.
@@ -78,11 +81,10 @@ pub struct Player {
     last_reported: BTreeSet<u32>,
     /// `None` unless the journal is an import.
     pub(super) import: Option<Import>,
-    /// An import's hours at the start, if the caller has followed them up to there.
-    pub earlier_hours: Option<Hours>,
+    pub(super) nights: Nights,
     /// The items of the current time, each with its recorded instrument.
     instant: Vec<(u32, Item)>,
-    time_ns: i64,
+    pub(super) time_ns: i64,
     /// The steps that the caller has not taken yet, with their recorded times; 0 for those that set up the books.
     pub steps: VecDeque<(i64, Step)>,
     /// Number of orders and reported trades left out because they are not multiples of the target's tick or lot.
@@ -107,10 +109,17 @@ impl Player {
         if self.first_seq.is_some() {
             return self.start_if_due(replica);
         }
-        if self.import.is_none() && frame.seq <= Hours::OPENING_FRAMES {
-            self.import = Import::of(replica);
+        if frame.seq <= OPENING_FRAMES {
+            self.recognise_import(replica);
         }
-        self.advance(frame.time_ns);
+        let (time_ns, events) = (frame.time_ns, replica.events());
+        let end = self.nights.day.as_mut().and_then(|day| day.observe(time_ns, events));
+        if end.is_some() || time_ns != self.time_ns && !self.continues_auction(time_ns, events) {
+            self.set_time(time_ns);
+        }
+        if self.nights.day.is_none() || TradingDay::is_activity(events) {
+            self.end_pause(end);
+        }
         match replica.events() {
             [Event::Administered(ack), ..] if ack.template == publish_codec::SBE_TEMPLATE_ID => self.message(frame),
             events if self.take_device(replica.engine(), events) => {}
@@ -120,21 +129,39 @@ impl Player {
 
     /// Adds the last steps. `next_ns` is the time of the first frame that is not played, if the journal has one.
     pub fn finish(&mut self, next_ns: Option<i64>) {
-        next_ns.into_iter().for_each(|time_ns| self.advance(time_ns));
         self.set_time(self.time_ns);
+        let time_ns = next_ns.unwrap_or(self.time_ns);
+        let end = self.nights.day.as_mut().and_then(|day| day.end_before(time_ns));
+        self.end_pause(end);
     }
 
-    fn advance(&mut self, time_ns: i64) {
-        if time_ns != self.time_ns {
-            self.end_days(time_ns);
-            self.set_time(time_ns);
-        }
+    /// Continues an import's trading day, which the caller has followed up to the start.
+    pub fn continue_day(&mut self, day: Option<TradingDay>) {
+        self.nights.day = day;
+    }
+
+    pub(super) fn recognise_import(&mut self, replica: &Replica) {
+        self.import = is_import(replica).then(Import::default);
+        self.nights.day = self.nights.day.or(TradingDay::of(replica));
+    }
+
+    /// Returns true if a frame of an import belongs to the auction of the last item, whose time it then takes.
+    fn continues_auction(&self, time_ns: i64, events: &[Event]) -> bool {
+        let next = match events {
+            [Event::Cancelled(order)] if order.reason == CancelReason::Executed => order.instrument,
+            [Event::Reduced(order)] if order.reason == CancelReason::Executed => order.instrument,
+            [Event::Filled(fill)] if fill.kind == TradeKind::Auction => fill.instrument,
+            _ => return false,
+        };
+        self.import.is_some()
+            && time_ns.abs_diff(self.time_ns) <= AUCTION_DURATION_MAX_NS
+            && self.instant.last().is_some_and(|(instrument, item)| *instrument == next && item.may_be_auction())
     }
 
     /// Turns the items so far into steps, and sets the time of those that follow.
     pub(super) fn set_time(&mut self, time_ns: i64) {
         self.release_replace();
-        instant::group(&mut self.instant, |step| self.steps.push_back((self.time_ns, step)));
+        instant::group(&mut self.instant, |step| self.nights.held.push_back((self.time_ns, step)));
         self.time_ns = time_ns;
     }
 
@@ -145,60 +172,6 @@ impl Player {
             let request = (message.reply_to != 0).then_some((message.reply_to, message.recipient));
             self.push(0, Step::Message(Box::new(Message { seq, session, topic, payload, request })));
         }
-    }
-
-    /// Sets up the instruments, phases and live orders that `replica` has, in priority order.
-    fn start(&mut self, replica: &Replica) {
-        let engine = replica.engine();
-        self.import = Import::of(replica);
-        if let Some((import, hours)) = self.import.as_mut().zip(self.earlier_hours) {
-            import.hours = hours;
-        }
-        let trades = if self.import.is_some() { engine.recent_trades() } else { Vec::new() };
-        let last_prices = BTreeMap::from_iter(trades.iter().map(|trade| (trade.instrument, trade.price)));
-        for (instrument, target) in self.targets.clone() {
-            if let (Some(terms), Some(ListingStatus::Listed)) =
-                (engine.instrument(instrument), engine.listing_status(instrument))
-            {
-                self.list(engine, *terms);
-                let price = last_prices.get(&instrument).copied().or(engine.last_price(instrument));
-                if let Some(price) = price.and_then(|price| target.price(price)) {
-                    self.set_last_price(instrument, price, 0);
-                }
-            }
-            let phase = engine.phase(instrument).unwrap_or(TradingPhase::Continuous);
-            let levels = [Side::Buy, Side::Sell]
-                .into_iter()
-                .flat_map(|side| engine.levels(instrument, side, usize::MAX).map(move |(price, ..)| (side, price)));
-            let queued = levels.flat_map(|(side, price)| engine.queue(instrument, side, price));
-            let entry_phase = if accepts_orders(phase) { phase } else { TradingPhase::PreOpen };
-            if entry_phase != target.phase {
-                self.set_phase(instrument, entry_phase);
-            }
-            for order in queued {
-                engine.order(order.session, order.cl_ord_id).inspect(|live| self.restore(order.session, live));
-            }
-        }
-        for (session, _) in replica.sessions().iter() {
-            let stops = engine.live_orders_of(session).filter(|order| order.stop_price.is_some());
-            stops.for_each(|order| self.restore(session, &order));
-        }
-        for instrument in Vec::from_iter(self.targets.keys().copied()) {
-            if let Some(phase) = engine.phase(instrument).filter(|&phase| !accepts_orders(phase)) {
-                self.set_phase(instrument, phase);
-            }
-        }
-    }
-
-    fn restore(&mut self, session: u32, order: &LiveOrder) {
-        let LiveOrder { order_id, price, instrument, side, ord_type, time_in_force, attributes, .. } = *order;
-        if order.filled > 0 {
-            self.filled_before.insert(order_id, order.filled);
-        }
-        let (quantity, owner) = (order.quantity - order.filled, (session, order.cl_ord_id));
-        let order =
-            NewOrder { cl_ord_id: order_id, price, quantity, instrument, account: 0, side, ord_type, time_in_force };
-        self.accept(ExtendedOrder { order, attributes }, owner, &mut &[][..]);
     }
 
     fn frame(&mut self, engine: &Engine, events: &[Event]) {
@@ -253,7 +226,7 @@ impl Player {
         self.push(instrument, Step::Traded(trades));
     }
 
-    fn set_last_price(&mut self, instrument: u32, price: i64, uncross_quantity: i64) {
+    pub(super) fn set_last_price(&mut self, instrument: u32, price: i64, uncross_quantity: i64) {
         self.last_prices.insert(instrument, price);
         let set = SetLastPrice { instrument: self.targets[&instrument].instrument, price, uncross_quantity };
         self.push(instrument, Step::LastPrice(set));
@@ -275,7 +248,7 @@ impl Player {
         }
     }
 
-    fn list(&mut self, engine: &Engine, terms: Instrument) {
+    pub(super) fn list(&mut self, engine: &Engine, terms: Instrument) {
         let instrument = terms.id;
         let command = match engine.listing_status(instrument) {
             _ if !self.targets.contains_key(&instrument) => return,
@@ -361,7 +334,7 @@ impl Player {
     }
 
     /// Sends a new order, or keeps it if it is a stop. `rest` is the frame's remaining events.
-    fn accept(&mut self, new: ExtendedOrder, owner: Owner, rest: &mut &[Event]) {
+    pub(super) fn accept(&mut self, new: ExtendedOrder, owner: Owner, rest: &mut &[Event]) {
         let ExtendedOrder { order, attributes } = new;
         if matches!(order.ord_type, OrdType::Stop | OrdType::StopLimit) {
             self.stops.insert(order.cl_ord_id, (new, owner));
@@ -553,7 +526,7 @@ impl Player {
             // a trade.
             self.set_phase(instrument, TradingPhase::Halt);
         }
-        self.import.iter_mut().for_each(|import| import.note_phase(instrument, phase));
+        self.nights.closed.remove(&instrument);
         self.set_phase(instrument, phase);
     }
 
@@ -580,8 +553,4 @@ impl Player {
     fn push(&mut self, instrument: u32, step: Step) {
         self.instant.push((instrument, Item::Step(step)));
     }
-}
-
-fn accepts_orders(phase: TradingPhase) -> bool {
-    !matches!(phase, TradingPhase::Halt | TradingPhase::Closed)
 }

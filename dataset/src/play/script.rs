@@ -1,7 +1,7 @@
 //! A player's steps as the commands that one session sends to a live venue.
 
-use super::fills::{Depth, Venue};
-use super::{Owner, Step, Totals};
+use super::fills::{Depth, StepExecutor};
+use super::{OrderTotals, Owner, Step};
 use crate::encoding::encode;
 use engine::command::{
     Attributes, CancelOrder, Command, ExtendedOrder, NewOrder, ReduceOrder, ReplaceOrder, SelfTradePrevention,
@@ -41,7 +41,7 @@ pub trait Session {
 /// Plays steps in a session, up to its first error.
 pub fn play<S: Session>(
     steps: impl Iterator<Item = (i64, Step)>,
-    totals: &mut Totals,
+    totals: &mut OrderTotals,
     session: &mut S,
 ) -> Result<(), S::Error> {
     let mut venue = LiveVenue { session, totals, script: Script::default(), time_ns: 0, result: Ok(()) };
@@ -56,14 +56,14 @@ pub fn play<S: Session>(
 /// A venue whose book the player cannot see. Only hidden trades and the like need a response before the next command.
 struct LiveVenue<'a, S: Session> {
     session: &'a mut S,
-    totals: &'a mut Totals,
+    totals: &'a mut OrderTotals,
     /// The commands that have not been sent yet.
     script: Script,
     time_ns: i64,
     result: Result<(), S::Error>,
 }
 
-impl<S: Session> Venue for LiveVenue<'_, S> {
+impl<S: Session> StepExecutor for LiveVenue<'_, S> {
     fn play(&mut self, mut step: Step) {
         self.totals.resolve(&mut step);
         match step {

@@ -13,7 +13,7 @@ pub type Owner = (u32, u64);
 pub enum Step {
     /// Enters an order.
     New(ExtendedOrder, Owner),
-    /// Replaces an order. The quantity is the change of its total, until [`super::Totals`] has resolved it.
+    /// Replaces an order. The quantity is the change of its total, until [`super::OrderTotals`] has resolved it.
     Replace(ReplaceOrder, Owner),
     /// Precedes a replace that lowers an order's total by this quantity. It cancels the order if another trader has
     /// filled the new total already. The venue would reject that replace, and leave the order at its old price.
@@ -175,11 +175,6 @@ pub struct Auction {
     pub reported: Vec<Step>,
     /// The steps that let the engine match it.
     pub matched: Vec<Step>,
-}
-
-/// Returns the other side.
-pub fn opposite(side: Side) -> Side {
-    if side == Side::Buy { Side::Sell } else { Side::Buy }
 }
 
 /// Returns true if an aggressor of `side` with this limit trades at `price`.

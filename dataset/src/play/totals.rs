@@ -9,9 +9,9 @@ use std::collections::BTreeMap;
 
 /// The total quantity of each order that may be resting, by recorded order id.
 #[derive(Default)]
-pub struct Totals(BTreeMap<u64, i64>);
+pub struct OrderTotals(BTreeMap<u64, i64>);
 
-impl Totals {
+impl OrderTotals {
     /// Notes a step that is about to be sent, and gives a replace its new total.
     pub fn resolve(&mut self, step: &mut Step) {
         match step {

@@ -5,7 +5,7 @@ use engine::command::{
 };
 use engine::event::Fill;
 
-/// A recorded instrument's counterpart in the live venue.
+/// A recorded instrument's counterpart in the venue that repeats it.
 #[derive(Clone, Copy, Debug)]
 pub struct Target {
     /// Its instrument id.

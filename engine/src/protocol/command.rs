@@ -348,6 +348,6 @@ pub struct PrefetchHint {
 
 /// Returns the other side.
 #[inline]
-pub(crate) fn opposite(side: Side) -> Side {
+pub fn opposite(side: Side) -> Side {
     if side == Side::Buy { Side::Sell } else { Side::Buy }
 }

@@ -8,7 +8,7 @@ use dataset::import::importer::{Crossing, Importer};
 use dataset::import::itch::{ItchDecoder, Stock, message_bytes};
 use dataset::import::row::MarketRow;
 use dataset::play::script::{self, Script, Session};
-use dataset::play::{Player, Target, Totals};
+use dataset::play::{OrderTotals, Player, Target};
 use engine::command::{Decimal, Instrument};
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
@@ -67,8 +67,8 @@ impl ImporterHandle {
         })
     }
 
-    fn set_book_tag(&mut self, tag: [u8; 16]) {
-        self.0.set_book_tag(tag);
+    fn describe(&mut self, book_tag: [u8; 16], states_hours: bool) {
+        self.0.describe(book_tag, states_hours);
     }
 
     fn set_tape(&mut self, trades: Buffer<'_, MarketRow>) {
@@ -168,7 +168,7 @@ impl Session for PythonSession<'_> {
 }
 
 #[pyclass(name = "Player", module = "seriatim._core.importing")]
-pub struct PlayerHandle(pub Player, Totals);
+pub struct PlayerHandle(pub Player, OrderTotals);
 
 #[pymethods]
 impl PlayerHandle {
@@ -181,7 +181,7 @@ impl PlayerHandle {
             |(instrument, phase, ticks, lots): TargetFields| Target { instrument, phase: phase.into(), ticks, lots };
         Self(
             Player::new(targets.into_iter().map(|(id, fields)| (id, target(fields))).collect(), first_seq),
-            Totals::default(),
+            OrderTotals::default(),
         )
     }
 

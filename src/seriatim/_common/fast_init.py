@@ -17,8 +17,15 @@ def fast_init(cls: type[T]) -> type[T]:
     names = [field.name for field in fields(kind)]
     keywords = [field.name for field in fields(kind) if field.kw_only]
     parameters = [*kind.__match_args__, *(["*", *keywords] if keywords else [])]
-    scope = {"fill": Slots(cls, names).fill}
-    exec(f"def __init__(self, {', '.join(parameters)}): fill(self, ({', '.join(names)},))", scope)
+
+    def set_each(instance: T, values: tuple[object, ...]) -> None:
+        """A subclass may shadow a slot."""
+        for name, value in zip(names, values, strict=True):
+            object.__setattr__(instance, name, value)
+
+    scope = {"kind": cls, "fill": Slots(cls, names).fill, "set_each": set_each}
+    body = f"(fill if self.__class__ is kind else set_each)(self, ({', '.join(names)},))"
+    exec(f"def __init__(self, {', '.join(parameters)}): {body}", scope)
     init: Any = scope["__init__"]
     init.__defaults__, init.__kwdefaults__ = kind.__init__.__defaults__, kind.__init__.__kwdefaults__
     kind.__init__ = update_wrapper(init, kind.__init__)

@@ -16,7 +16,9 @@ class Virtual(threading.local):
 
 VIRTUAL = Virtual()
 LIBRARY_THREADS: WeakSet[threading.Thread] = WeakSet()
-"""The real threads that libraries have started while a program in virtual time imported them."""
+"""The real threads that libraries have started while a program in virtual time imported them, and the main thread
+while it runs that program's exit handlers.
+"""
 
 
 def require_real_time(what: str, advice: str) -> None:
@@ -24,7 +26,7 @@ def require_real_time(what: str, advice: str) -> None:
     if VIRTUAL.venue is not None:
         raise not_simulated(what, advice)
     if LIBRARY_THREADS and threading.current_thread() in LIBRARY_THREADS:
-        raise not_simulated("reach a real venue from a library's thread", "trade in a task, or with asyncio.to_thread")
+        raise not_simulated("reach a real venue from a library's thread or an exit handler", "trade in a task, or with asyncio.to_thread")
 
 
 def not_simulated(what: str, advice: str) -> NotSimulated:

@@ -19,8 +19,8 @@ class Importer:
     def apply_with_depth(self, rows: NDArray[Any], depth: NDArray[Any]) -> None:
         """Like `apply`. `depth` has the row of LOBSTER's order book file after each message, as flat int64."""
 
-    def set_book_tag(self, tag: bytes) -> None:
-        """Set the 16-byte client tag of the session `book`, before the first message."""
+    def describe(self, book_tag: bytes, states_hours: bool) -> None:
+        """Record what the files cover, before the first message. `book_tag` has 16 bytes."""
 
     def set_tape(self, trades: NDArray[Any]) -> None:
         """Set the exchange's trades, in time order, before the first message."""

@@ -188,7 +188,7 @@ class BacktestVenue(Host):
     ) -> Self: ...
     def carry_over(self, earlier: EarlierDay, player: Player) -> None:
         """Let the feed and the player continue that day. Call it before the player gets any block."""
-    def prepare(self, market: Market) -> None:
+    def carry_over_to(self, market: Market) -> None:
         """Let a new market, which is going to replay the log, continue that day too."""
     def funds(self, session: int, all_owners: bool) -> tuple[bytes, dict[bytes, tuple[bytes, bytes]]]:
         """The funds that a session may see, and their owners."""

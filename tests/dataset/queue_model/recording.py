@@ -101,6 +101,17 @@ class Auction:
 Event = Arrival | Reduction | Move | End | Phase | Trade | UnpricedTrade | Auction
 
 
+def cancels_first(rows: list[Row]) -> list[Row]:
+    """Move the reductions of orders that no earlier row names to the front. CME reports some of them late."""
+    named, first = set(), []
+    for row in rows:
+        if row.kind == "reduce" and row.order not in named:
+            first.append(row)
+        else:
+            named |= {row.order, row.new_order, *(order for order, _ in row.fills)}
+    return first + [row for row in rows if row not in first]
+
+
 class Recording:
     """If `has_all_levels`, a crossed book suspends matching. Otherwise the crossed orders are stale."""
 
@@ -121,6 +132,8 @@ class Recording:
         self.trades = deque(row for row in rows if row.kind in ("trade", "cross", "cross_fill"))
         for time_ns, group in groupby(rows, lambda row: row.time_ns):
             pending, events, self.time_ns = list(group), [], time_ns
+            if self.has_all_levels:
+                pending = cancels_first(pending)
             while pending:
                 if self.is_auction(pending[0], pending):
                     parts = [row for row in pending if row.price == pending[0].price and self.is_auction(row, pending)]

@@ -89,12 +89,12 @@ impl BacktestVenue {
     }
 
     fn carry_over(&self, earlier: &EarlierDay, player: &mut PlayerHandle) -> PyResult<()> {
-        player.0.earlier_hours = earlier.0.hours;
+        player.0.continue_day(earlier.0.day);
         self.with(|host| host.carry_over(&earlier.0))
     }
 
-    fn prepare(&self, market: &MarketHandle) -> PyResult<()> {
-        self.with(|host| host.prepare(&mut market.lock().builder))
+    fn carry_over_to(&self, market: &MarketHandle) -> PyResult<()> {
+        self.with(|host| market.lock().builder.carry_over(&host.carried))
     }
 
     fn funds(&self, session: u32, all_owners: bool) -> PyResult<(Vec<u8>, Owners)> {
