@@ -417,12 +417,27 @@ class ReportExecution:
 class SetLastPrice:
     """Sets the last price of an instrument that follows another market, and triggers its stops.
 
-    Up to `uncross_quantity` lots of a crossed book first trade at that price, as in an auction.
+    A price of 0 keeps the last price. With any other, up to `uncross_quantity` lots of a crossed book first trade at
+    that price, as in an auction.
     """
 
     instrument: int
     price: int
     uncross_quantity: int = 0
+
+
+@dataclass(frozen=True, slots=True)
+class ReportAggressor:
+    """An immediate-or-cancel limit order that repeats a part of another market's aggressor. The stops that its trades
+    reach wait for a `SetLastPrice`, or for the next trade.
+    """
+
+    cl_ord_id: int
+    instrument: int
+    side: Side
+    quantity: int
+    price: int
+    self_trade_prevention: SelfTradePrevention = SelfTradePrevention.NONE
 
 
 @dataclass(frozen=True, slots=True)
@@ -498,6 +513,7 @@ Command = (
     | ReportTrade
     | ReportExecution
     | SetLastPrice
+    | ReportAggressor
     | SetLimits
     | SetPosition
     | NameAccount

@@ -161,6 +161,7 @@ __all__ = [
     "Replaced",
     "RepliesRequest",
     "Reply",
+    "ReportAggressor",
     "ReportExecution",
     "ReportTrade",
     "Resend",
@@ -3161,13 +3162,38 @@ class SetLastPrice(Message, schema=SCHEMA, template_id=143, block_length=20):
 
     __slots__ = ()
 
-    last_px = Field(INT64, at=0, id=31)  # In ticks of the instrument.
+    last_px = Field(INT64, at=0, id=31)  # 0 keeps the last price
     # up to this much of a crossed book first trades at that price, as in an auction
     uncross_qty = Field(INT64, at=8, id=10820)
     instrument = Field(UINT32, at=16, id=48)
 
     def __init__(self, *, last_px: int, uncross_qty: int, instrument: int) -> None:
         self._build(last_px, uncross_qty, instrument)
+
+
+class ReportAggressor(Message, schema=SCHEMA, template_id=144, block_length=30):
+    """An immediate-or-cancel limit order for another market's aggressor. Its trades trigger no stop."""
+
+    __slots__ = ()
+
+    cl_ord_id = Field(UINT64, at=0, id=11)  # Assigned by the client; unique among the session's live orders.
+    price = Field(INT64, at=8, id=44)  # In ticks of the instrument.
+    order_qty = Field(INT64, at=16, id=38)  # In lots of the instrument.
+    instrument = Field(UINT32, at=24, id=48)
+    side = Field(Enumeration(Side, UINT8), at=28, id=54)
+    self_trade_prevention = Field(Enumeration(SelfTradePrevention, UINT8), at=29, id=2964)
+
+    def __init__(
+        self,
+        *,
+        cl_ord_id: int,
+        price: int,
+        order_qty: int,
+        instrument: int,
+        side: Side,
+        self_trade_prevention: SelfTradePrevention,
+    ) -> None:
+        self._build(cl_ord_id, price, order_qty, instrument, side, self_trade_prevention)
 
 
 class FixSessionsRequest(Message, schema=SCHEMA, template_id=150, block_length=56):
@@ -3983,6 +4009,7 @@ TEMPLATES: Mapping[int, type[Message]] = {
     ReportTrade.TEMPLATE_ID: ReportTrade,
     ReportExecution.TEMPLATE_ID: ReportExecution,
     SetLastPrice.TEMPLATE_ID: SetLastPrice,
+    ReportAggressor.TEMPLATE_ID: ReportAggressor,
     FixSessionsRequest.TEMPLATE_ID: FixSessionsRequest,
     StateQuery.TEMPLATE_ID: StateQuery,
     StateReport.TEMPLATE_ID: StateReport,

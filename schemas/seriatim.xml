@@ -618,9 +618,17 @@
         <field name="quantity" id="32" type="QuantityLots" description="quantity to remove"/>
     </sbe:message>
     <sbe:message name="SetLastPrice" id="143" sinceVersion="8" description="Sets the last price of an instrument that follows another market, and triggers its stops.">
-        <field name="lastPx" id="31" type="PriceTicks"/>
+        <field name="lastPx" id="31" type="PriceTicks" description="0 keeps the last price"/>
         <field name="uncrossQty" id="10820" type="QuantityLots" description="up to this much of a crossed book first trades at that price, as in an auction"/>
         <field name="instrument" id="48" type="InstrumentId"/>
+    </sbe:message>
+    <sbe:message name="ReportAggressor" id="144" sinceVersion="8" description="An immediate-or-cancel limit order for another market's aggressor. Its trades trigger no stop.">
+        <field name="clOrdId" id="11" type="ClOrdId"/>
+        <field name="price" id="44" type="PriceTicks"/>
+        <field name="orderQty" id="38" type="QuantityLots"/>
+        <field name="instrument" id="48" type="InstrumentId"/>
+        <field name="side" id="54" type="Side"/>
+        <field name="selfTradePrevention" id="2964" type="SelfTradePrevention"/>
     </sbe:message>
     <sbe:message name="SetCustomerStatus" id="170" sinceVersion="8" description="Opens, freezes, unfreezes or closes a customer.">
         <field name="customer" id="10601" type="UserName"/>

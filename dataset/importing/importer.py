@@ -249,8 +249,8 @@ class _Import:
         (data, state), trades, volumes = self._snapshot(), self._importer.trades, self._importer.volumes()
         if not self._states_hours and state.time_ns - self._first_ns > SESSION_MAX_NS:
             feed.notes.append(
-                "no trading hours are stated, so a backtest ends a day after 8 quiet hours or after 24 hours, and misses "
-                "a shorter break; for Databento's data, add the files of the schema status"
+                "no trading hours are stated, so a backtest ends a day after 8 quiet hours or after 24 hours, and "
+                "misses a shorter break; for Databento's data, add the files of the schema status"
             )
         del self._importer  # free its memory before the snapshot is loaded for verification
         self._journal.add_last_snapshot(data, state)

@@ -61,7 +61,7 @@ class Playback:
         self._precautions: set[int] = set()
         """Numbers of the pending commands that matter only if another trader has interfered, and may be rejected."""
         self._answered_at = 0.0
-        self._last_trade = 0
+        self._last_trade = self._unseen_lots = 0
         self._counts: Counter[str] = Counter()
         self._rejects: Counter[int] = Counter()
         self._lag_max_s = 0.0
@@ -101,7 +101,8 @@ class Playback:
     def unseen_lots(self) -> int:
         """Wait for all responses. Return the lots that `Player.UNSEEN_ID` has traded since the last call."""
         self._drain()
-        return self._counts.pop("unseen_lots", 0)
+        lots, self._unseen_lots = self._unseen_lots, 0
+        return lots
 
     def sets_last_prices(self) -> bool:
         """True if the venue accepts `SetLastPrice` from this session. It is asked once, with an invalid price."""
@@ -204,7 +205,7 @@ class Playback:
     def _count(self, events: np.ndarray) -> None:
         kind, ids = events["kind"], events["cl_ord_id"]
         is_fill = kind == EventKind.FILLED
-        self._counts["unseen_lots"] += int(events["quantity"][is_fill & (ids == Player.UNSEEN_ID)].sum())
+        self._unseen_lots += int(events["quantity"][is_fill & (ids == Player.UNSEEN_ID)].sum())
         self._live.update(ids[(kind == EventKind.ACCEPTED) | (kind == EventKind.ACCEPTED_EXTENDED)].tolist())
         self._live.difference_update(ids[(kind == EventKind.CANCELLED) | (is_fill & (events["leaves"] == 0))].tolist())
         is_reject = kind == EventKind.REJECTED

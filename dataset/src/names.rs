@@ -127,7 +127,7 @@ pub fn command_name(template: u16) -> &'static str {
         set_phase_codec, schedule_phase_codec,
         clear_schedule_codec, bust_trade_codec, set_limits_codec, set_position_codec, set_kill_switch_codec,
         draft_calendar_offset_codec, draft_calendar_phase_codec, set_calendar_codec, assign_calendar_codec,
-        amend_instrument_codec, delist_instrument_codec, report_trade_codec, report_execution_codec, set_last_price_codec, name_account_codec,
+        amend_instrument_codec, delist_instrument_codec, report_trade_codec, report_execution_codec, set_last_price_codec, report_aggressor_codec, name_account_codec,
         set_halt_codec, set_user_status_codec, change_setting_codec, publish_codec, define_asset_codec,
         define_funded_instrument_codec, set_fees_codec, deposit_codec, withdraw_codec, settle_withdrawal_codec,
         transfer_codec

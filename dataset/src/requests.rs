@@ -7,7 +7,7 @@ use engine::command::{Attributes, Command, ExtendedReplace, Optional, OrderRef, 
 use engine::event::{Event, RejectReason};
 use messages::{
     cancel_order_codec, cancel_order_extended_codec, new_order_codec, new_order_extended_codec, reduce_order_codec,
-    replace_order_codec, replace_order_extended_codec, report_execution_codec,
+    replace_order_codec, replace_order_extended_codec, report_aggressor_codec, report_execution_codec,
 };
 use sequencer::log::frame::CommandFrame;
 use sequencer::replica::Replica;
@@ -39,7 +39,9 @@ impl Request {
     #[inline]
     pub fn of(command: &CommandFrame, replica: &Replica) -> Option<Self> {
         let action = match command.template() {
-            new_order_codec::SBE_TEMPLATE_ID | new_order_extended_codec::SBE_TEMPLATE_ID => Action::New,
+            new_order_codec::SBE_TEMPLATE_ID
+            | new_order_extended_codec::SBE_TEMPLATE_ID
+            | report_aggressor_codec::SBE_TEMPLATE_ID => Action::New,
             cancel_order_codec::SBE_TEMPLATE_ID | cancel_order_extended_codec::SBE_TEMPLATE_ID => Action::Cancel,
             reduce_order_codec::SBE_TEMPLATE_ID | report_execution_codec::SBE_TEMPLATE_ID => Action::Reduce,
             replace_order_codec::SBE_TEMPLATE_ID | replace_order_extended_codec::SBE_TEMPLATE_ID => Action::Replace,
@@ -67,6 +69,7 @@ impl Request {
         match command {
             Command::New(order) => *terms = Order::requested(session, order, Attributes::NONE),
             Command::NewExtended(new) => *terms = Order::requested(session, &new.order, new.attributes),
+            Command::ReportAggressor(order) => self.set_terms(&Command::NewExtended((*order).into())),
             Command::Cancel(cancel) => terms.cl_ord_id = cancel.orig_cl_ord_id,
             Command::Reduce(reduce) | Command::ReportExecution(reduce) => {
                 (terms.cl_ord_id, terms.quantity) = (reduce.orig_cl_ord_id, Some(reduce.quantity).into());

@@ -1,11 +1,20 @@
 """Operator commands on instruments and trades."""
 
-from seriatim.engine.commands import BustTrade, Instrument, ReportTrade, SetInstrumentRules, SetLastPrice
+from seriatim.engine.commands import (
+    BustTrade,
+    Instrument,
+    NewOrder,
+    ReportAggressor,
+    ReportTrade,
+    SetInstrumentRules,
+    SetLastPrice,
+)
 from seriatim.engine.events import Administered, BustedParty, Filled, InstrumentDefined, Party, TradeBusted
 from seriatim.engine.reference import wallets
 from seriatim.engine.reference.auction import uncross_at
 from seriatim.engine.reference.cancelling import cancel
 from seriatim.engine.reference.extensions import count_bust
+from seriatim.engine.reference.order_entry import new_order
 from seriatim.engine.reference.risk import update_positions
 from seriatim.engine.reference.stops import StopCascadeTask
 from seriatim.engine.state.engine_state import Book, EngineState, Trade
@@ -20,7 +29,7 @@ from seriatim.engine.state.limits import (
 from seriatim.engine.state.rejection import check
 from seriatim.engine.state.task import start_task
 from seriatim.engine.state.validation import is_valid_instrument, is_valid_rules, sizes_of
-from seriatim.schemas import CancelReason, Liquidity, OptionalSide, RejectReason, Side, TradeKind
+from seriatim.schemas import CancelReason, Liquidity, OptionalSide, RejectReason, Side, TimeInForce, TradeKind
 
 
 def define(state: EngineState, session: int, terms: Instrument) -> None:
@@ -83,13 +92,28 @@ def report(state: EngineState, session: int, command: ReportTrade) -> None:
 def set_last_price(state: EngineState, session: int, command: SetLastPrice) -> None:
     """Trade the orders that cross at the price, make it the last price, and trigger the stops that it reaches."""
     book = state.listed_book(command.instrument)
-    check(1 <= command.price <= PRICE_MAX, RejectReason.INVALID_PRICE)
+    check(bool(command.uncross_quantity) <= command.price <= PRICE_MAX, RejectReason.INVALID_PRICE)
     check(0 <= command.uncross_quantity <= QUANTITY_MAX, RejectReason.INVALID_QUANTITY)
     state.emit(Administered(143, command.instrument, session))  # template id of SetLastPrice
     if command.uncross_quantity:
         uncross_at(state, command.instrument, session, command.price, command.uncross_quantity)
-    book.last = command.price
+    book.last = command.price or book.last
     start_task(state, StopCascadeTask(command.instrument))
+
+
+def report_aggressor(state: EngineState, session: int, command: ReportAggressor) -> None:
+    """Match an immediate-or-cancel order, and leave the stops waiting."""
+    order = NewOrder(
+        command.cl_ord_id,
+        command.instrument,
+        command.side,
+        command.quantity,
+        command.price,
+        time_in_force=TimeInForce.IMMEDIATE_OR_CANCEL,
+        self_trade_prevention=command.self_trade_prevention,
+    )
+    new_order(state, session, order, extended=True)
+    state.started[:] = [task for task in state.started if not isinstance(task, StopCascadeTask)]
 
 
 def bust(state: EngineState, command: BustTrade) -> None:

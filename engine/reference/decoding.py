@@ -20,6 +20,7 @@ from seriatim.engine.commands import (
     NewOrder,
     ReduceOrder,
     ReplaceOrder,
+    ReportAggressor,
     ReportExecution,
     ReportTrade,
     SchedulePhase,
@@ -88,7 +89,8 @@ LAYOUTS_FROM_V8 |= {
     165: "<16sQQB",
     166: "<16sQ16s16s16sIIQqb",
 }
-LAYOUTS_FROM_V9 = LAYOUTS_FROM_V8 | {143: "<qqI", 170: "<16sB", 171: "<16s32sIIB", 172: "<16s32s", 173: "<16s16s16sQB"}
+LAYOUTS_FROM_V9 = LAYOUTS_FROM_V8 | {143: "<qqI", 144: "<QqqIBB"}
+LAYOUTS_FROM_V9 |= {170: "<16sB", 171: "<16s32sIIB", 172: "<16s32s", 173: "<16s16s16sQB"}
 LAYOUTS_FROM_V9 |= {180: "<Iqqqqqqqq", 188: "<16s32s"}
 
 
@@ -208,6 +210,7 @@ BUILDERS: dict[int, Callable[..., Command]] = {
     141: lambda price, lots, book, side, kind, offset: ReportTrade(book, price, lots, kind, side, offset),
     142: ReportExecution,
     143: lambda price, lots, book: SetLastPrice(book, price, lots),
+    144: lambda order, price, lots, book, side, prevention: ReportAggressor(order, book, side, lots, price, prevention),
     160: lambda name, decimals: Asset(name_of(name), decimals),
     161: funded_instrument,
     162: set_fees,

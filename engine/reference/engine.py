@@ -22,6 +22,7 @@ from seriatim.engine.commands import (
     NewOrder,
     ReduceOrder,
     ReplaceOrder,
+    ReportAggressor,
     ReportExecution,
     ReportTrade,
     SchedulePhase,
@@ -308,6 +309,8 @@ def _dispatch(state: EngineState, session: int, command: Command, template: int,
             cancelling.reduce(state, state.find(session, orig_cl_ord_id), quantity, CancelReason.EXECUTED)
         case ReportTrade():
             administration.report(state, session, command)
+        case ReportAggressor():
+            administration.report_aggressor(state, session, command)
         case SetLastPrice():
             administration.set_last_price(state, session, command)
         case ReplaceOrder():
@@ -363,7 +366,7 @@ def _dispatch(state: EngineState, session: int, command: Command, template: int,
 def _referenced_cl_ord_id(command: Command) -> int:
     """Return the client order id that a command refers to, or 0."""
     match command:
-        case NewOrder():
+        case NewOrder() | ReportAggressor():
             return command.cl_ord_id
         case CancelOrder() | ReduceOrder() | ReplaceOrder() | ReportExecution():
             return command.orig_cl_ord_id

@@ -15,7 +15,7 @@ from seriatim.engine.state.validation import OPERATOR, is_user_name
 from seriatim.schemas import RejectReason, RiskScope, UserAction
 
 SET_USER_STATUS = 112
-ADMINISTRATION = {*range(60, 70), 117, 118, *range(130, 134), 141, 142, 143, *range(160, 167), SET_USER_STATUS}
+ADMINISTRATION = {*range(60, 70), 117, 118, *range(130, 134), *range(141, 145), *range(160, 167), SET_USER_STATUS}
 ADMINISTRATION |= {*range(170, 174), 180, 188}
 """Template ids of the operator and treasury commands."""
 CHANGES: dict[int, dict[str, bool]] = {

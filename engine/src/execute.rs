@@ -194,7 +194,7 @@ impl Engine {
             Command::ReportTrade(_) | Command::ReportExecution(_) if self.logic_version < REPORTED_TRADES => {
                 return self.reject(session, &Rejection::unknown(command.template()), events);
             }
-            Command::SetLastPrice(_) if self.logic_version < LAST_PRICES => {
+            Command::SetLastPrice(_) | Command::ReportAggressor(_) if self.logic_version < LAST_PRICES => {
                 return self.reject(session, &Rejection::unknown(command.template()), events);
             }
             Command::SetInstrumentRulesExtended(..) if self.logic_version < ORDER_MINIMUMS => {
@@ -290,6 +290,7 @@ impl Engine {
             Command::ReportTrade(report) => self.report_trade(session, report, events),
             Command::ReportExecution(reduce) => self.reduce(session, reduce, CancelReason::Executed, events),
             Command::SetLastPrice(set) => self.set_last_price(session, set, events),
+            Command::ReportAggressor(order) => self.report_aggressor(session, *order, events),
             Command::SetLimits(limits) => self.set_limits(session, limits, events),
             Command::NameAccount(owner, name) => self.name_account(session, *owner, name, events),
             Command::SetPosition(position) => self.set_position(session, position, events),

@@ -138,7 +138,7 @@ pub const RELEASED_SESSIONS: u32 = 9;
 /// The log records services, which can reserve replies. An output that its sender may not send does not count.
 pub const SERVICES: u32 = 9;
 
-/// Adds `SetLastPrice`.
+/// Adds `SetLastPrice` and `ReportAggressor`.
 pub const LAST_PRICES: u32 = 9;
 
 /// The lifetime of an idempotency key if neither its sender nor the operator chooses one: a day.

@@ -201,6 +201,36 @@ CASES: dict[str, tuple[list[str], list[NewOrder], Fills]] = {
         [stop(1, Side.SELL, 5, 100)],
         [(1, 5, 98)],
     ),
+    "a stop waits for an aggressor with hidden lots": (
+        [*BOOK, "0 A B 97 9 5", *executed(5, "A", 100, (1, 10)), "5 T A 99 1 0", *executed(5, "A", 98, (2, 100))],
+        [stop(1, Side.SELL, 5, 100)],
+        [(1, 5, 97)],
+    ),
+    "a stop does not meet an order that its aggressor has ended": (
+        [*BOOK, *executed(5, "A", 100, (1, 10))],
+        [buy(1, 3, 101), stop(2, Side.SELL, 3, 100)],
+        [(1, 3, 101), (2, 3, 98)],
+    ),
+    "a stop comes after the part of its aggressor that rests": (
+        [*BOOK, *executed(5, "A", 100, (1, 10)), "5 A A 100 50 7", *executed(9, "B", 100, (7, 20))],
+        [replace(stop(1, Side.SELL, 5, 100), ord_type=OrdType.STOP_LIMIT, price=100)],
+        [],
+    ),
+    "hidden lots trigger a stop if the displayed ones have gone": (
+        [*BOOK, "5 T A 100 60 0", "5 F B 100 10 1", "5 C B 100 10 1"],
+        [sell(1, 10, 100), buy(2, 1, 110), stop(3, Side.SELL, 5, 100)],
+        [(1, 10, 100), (2, 1, 110), (3, 5, 98)],
+    ),
+    "an auction serves a better recorded limit first": (
+        [
+            "0 A B 105 30 1",
+            "0 A B 100 20 5",
+            "0 A A 100 40 2",
+            *auction(100, 40, ("B", 1, 30), ("B", 5, 10), ("A", 2, 40)),
+        ],
+        [buy(1, 25, 101)],
+        [(1, 10, 100)],
+    ),
     "an auction fills better limits at its price": (
         [*CROSSED, *BOTH_FILLED],
         [buy(1, 10, 105), sell(2, 3, 95), sell(3, 3, 99)],
@@ -223,9 +253,11 @@ CASES: dict[str, tuple[list[str], list[NewOrder], Fills]] = {
         [(1, 5, 100), (2, 2, 100)],
     ),
     "an auction's total may follow its executions": (
-        [*CROSSED, "2 A B 100 7 5", "2 A A 99 7 6"]
-        + auction(100, 47, ("B", 1, 40), ("B", 5, 7), ("A", 6, 7), ("A", 2, 40))[1:]
-        + ["5.000001 T N 100 47 0"],
+        [
+            *(*CROSSED, "2 A B 100 7 5", "2 A A 99 7 6"),
+            *auction(100, 47, ("B", 1, 40), ("B", 5, 7), ("A", 6, 7), ("A", 2, 40))[1:],
+            "5.000001 T N 100 47 0",
+        ],
         [buy(1, 10, 100)],
         [(1, 7, 100)],
     ),
@@ -348,3 +380,19 @@ def test_statistics_include_the_day_before_since(tmp_path: Path, hours: tuple[in
     assert seen == statistics_at(journal, *moments_s)
     assert [each.trades for each in seen[::2]] == [2, 3, 1]
     assert seen[0].volume == 8 * day + 3
+
+
+def test_a_waiting_stop_leaves_the_order_of_trades(tmp_path: Path):
+    journal = imported(tmp_path, *BOOK, *executed(5, "A", 100, (1, 10)), "5 T A 99 1 0", END)
+    assert run(journal, stop(1, Side.BUY, 1, 200)).journal.trades.to_arrow()["price"].to_pylist() == [100, 99]
+
+
+@pytest.mark.parametrize("crossing", ["3,add,buy,103,23", "3,add,buy,103,40", "9,modify,buy,103,23"])
+def test_an_order_that_crosses_a_reordered_queue_keeps_the_volume(tmp_path: Path, crossing: str):
+    rows = "9,add,buy,90,5", "1,add,sell,103,20", "2,add,sell,103,24", "2,execute,sell,103,9", crossing
+    rows += "4,add,buy,103,12", "5,add,sell,80,1", "6,add,buy,50,1"
+    lines = (f"{START + timedelta(seconds=2 * index):%Y-%m-%dT%H:%M:%SZ},{row}\n" for index, row in enumerate(rows))
+    import_file(save(tmp_path, "time,id,action,side,price,quantity\n" + "".join(lines)), tmp_path / "recorded")
+    journals = open_journal(tmp_path / "recorded"), run(tmp_path / "recorded").journal
+    recorded, result = (each.trades.to_arrow().select(["price", "quantity"]).to_pylist() for each in journals)
+    assert sorted(result, key=str) == sorted(recorded, key=str)

@@ -231,7 +231,7 @@ def test_each_lobster_day_has_its_own_book_and_order_book_file(tmp_path: Path):
         *((0, step) for step in (f"new_order {held}", "new_order 7", "closed", "cancel_order 7")),
         *((0, f"cancel_order {held}"), (DAY_S, "continuous"), (DAY_S, "new_order 7")),
         *((DAY_S + 1, "closed"), (DAY_S + 1, "cancel_order 7")),
-        *((2 * DAY_S, step) for step in ("continuous", f"new_order {held}", "new_order 7")),
+        *((2 * DAY_S, step) for step in ("pre_open", f"new_order {held}", "continuous", "new_order 7")),
     ]
     found = [json.loads(line) for line in (tmp_path / "found").read_text().splitlines()]
     expected = [(str(files[0]), 1), (str(files[2]), 2), (str(files[3]), 1)]
@@ -380,3 +380,17 @@ def test_a_day_order_ends_at_the_close_and_a_gtc_order_fills_after_the_open(tmp_
     trades = backtest(open_journal(tmp_path / "journal"), program).journal.trades.to_arrow()
     assert (trades["buy_client_order_id"].to_pylist(), trades["quantity"].to_pylist()) == (["102"], [3])
     assert trades["time"].cast("int64").to_pylist() == [at(open_s)]
+
+
+@pytest.mark.parametrize("states_hours", [True, False])
+def test_a_long_pause_is_a_night_only_if_no_hours_are_stated(tmp_path: Path, states_hours: bool):
+    orders = MBO + record(0, "A A 1 10100 9") + record(17 * HOUR_S, "A A 2 10201 9")
+    report = run(tmp_path, {"mbo": orders} | ({"status": STATUS + status(0, "TRADING", "YY")} if states_hours else {}))
+    assert any("no trading hours" in note for note in report["notes"]) != states_hours
+
+    async def program() -> None:
+        async with AsyncClient() as client:
+            await asyncio.sleep(HOUR_S)
+            await client.call(NewOrder(101, 1, Side.BUY, 2, 10_100))
+
+    assert backtest(tmp_path / "journal", program).rejects == ({} if states_hours else {"wrong_phase": 1})

@@ -27,6 +27,7 @@ from seriatim.engine import (
     NewOrder,
     ReduceOrder,
     ReplaceOrder,
+    ReportAggressor,
     ReportExecution,
     ReportTrade,
     SchedulePhase,
@@ -373,6 +374,11 @@ def checked_replacement(c: Chooser) -> ReplaceOrder:
     )
 
 
+def aggressor(c: Chooser) -> ReportAggressor:
+    side, prevention = mostly(c, [1, 2], [0, 9]), mostly(c, [0, 0, 1, 2], [9])
+    return ReportAggressor(client_id(c), instrument(c), side, mostly(c, [1, 7, 900], EXTREMES), price(c), prevention)
+
+
 def reported_trade(c: Chooser) -> ReportTrade:
     terms = instrument(c), mostly(c, [99, 100, 101], EXTREMES), mostly(c, [1, 2, 3], EXTREMES)
     kind, aggressor = mostly(c, [1, 2, 3, 4], [0, 5]), mostly(c, [0, 1, 2], [3])
@@ -409,6 +415,8 @@ ADMIN_COMMANDS: list[tuple[int, Callable[[Chooser], Command]]] = [
     (3, lambda c: BustTrade(mostly(c, list(range(1, 12)), [0, 2**64 - 1]))),
     (4, reported_trade),
     (4, lambda c: SetLastPrice(instrument(c), price(c), mostly(c, [0, 1, 7, 900], EXTREMES))),
+    (2, lambda c: SetLastPrice(instrument(c), 0, mostly(c, [0], EXTREMES))),
+    (6, aggressor),
     (2, lambda c: ReportExecution(client_id(c), mostly(c, [1, 2, 3], EXTREMES))),
     (1, lambda _: DropCopy(8)),
     (1, definition),

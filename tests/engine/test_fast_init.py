@@ -54,7 +54,7 @@ def test_fields_are_released():
 
 def test_only_the_slots_of_an_instance_are_written():
     with pytest.raises(TypeError, match="ReduceOrder"):
-        ReduceOrder.__init__(object(), 1, 2)
+        Slots(ReduceOrder, ["quantity"]).fill(object(), (1,))
     with pytest.raises(TypeError, match="a value for each slot"):
         Slots(ReduceOrder, ["quantity"]).fill(ReduceOrder(1, 2), (1, 2))
     for kind, name in (make_dataclass("WithoutSlots", ["price"]), "price"), (slice, "start"):

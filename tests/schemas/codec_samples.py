@@ -294,6 +294,14 @@ SAMPLES: list[Message] = [
     ),
     bus.ReportExecution(orig_cl_ord_id=11, quantity=40),
     bus.SetLastPrice(last_px=58_562, uncross_qty=40, instrument=7),
+    bus.ReportAggressor(
+        cl_ord_id=11,
+        price=58_562,
+        order_qty=40,
+        instrument=7,
+        side=bus.Side.SELL,
+        self_trade_prevention=bus.SelfTradePrevention.CANCEL_NEWEST,
+    ),
     bus.SetUserStatus(user="desk", session=9, action=bus.UserAction.KILL),
     bus.EventRecord(
         index=77,

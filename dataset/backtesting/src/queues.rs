@@ -3,7 +3,7 @@
 use crate::node::is_program_session;
 use dataset::play::fills::Depth;
 use dataset::play::is_within;
-use engine::command::{NewOrder, Side, opposite};
+use engine::command::{ReportAggressor, Side, opposite};
 use engine::{Engine, QueuedOrder};
 use sequencer::replica::Replica;
 
@@ -20,9 +20,9 @@ pub fn reaches_program(replica: &Replica, instrument: u32, side: Side, limit: i6
     reached.any(|(_, order)| is_program_session(replica, order.session))
 }
 
-/// Returns the lots that a limit order would trade.
-pub fn tradable_lots(replica: &Replica, taker: &NewOrder, depth: Depth) -> i64 {
-    let (engine, limit) = (replica.engine(), taker.price.expect("an aggressor has a limit"));
+/// Returns the lots that an aggressor would trade.
+pub fn tradable_lots(replica: &Replica, taker: &ReportAggressor, depth: Depth) -> i64 {
+    let (engine, limit) = (replica.engine(), taker.price);
     // An iceberg's reserve trades after all displayed lots of its price.
     let (mut lots, mut reserves, mut level) = (0, 0, 0);
     for (price, order) in makers(engine, taker.instrument, taker.side) {

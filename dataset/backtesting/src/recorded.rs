@@ -6,8 +6,8 @@ use crate::queues::{makers, reaches_program, tradable_lots};
 use dataset::play::fills::{Depth, StepExecutor, UNSEEN_ID, UNSEEN_IDS};
 use dataset::play::{Auction, Message, OrderTotals, Owner, Step, Sweep, Trade, accepts_orders, is_within};
 use engine::command::{
-    BustTrade, CancelOrder, Command, ExtendedOrder, NewOrder, Optional, ReduceOrder, ReplaceOrder, SetInstrumentRules,
-    Side,
+    BustTrade, CancelOrder, Command, ExtendedOrder, Optional, ReduceOrder, ReplaceOrder, ReportAggressor,
+    SetInstrumentRules, SetLastPrice, Side,
 };
 use engine::event::{Event, Party};
 use engine::limits::TRADES_KEPT;
@@ -63,20 +63,18 @@ impl RecordedTraders {
     /// Gives the recorded orders their true priority, before the program can join a queue.
     pub fn admit_program(&mut self, node: &mut InstantNode) {
         self.has_program = true;
-        Replay { traders: self, node, taken: 0 }.restore_priority();
+        Replay { traders: self, node }.restore_priority();
     }
 
     /// Returns the venue in which they play their steps.
     pub fn at<'a>(&'a mut self, node: &'a mut InstantNode) -> impl StepExecutor {
-        Replay { traders: self, node, taken: 0 }
+        Replay { traders: self, node }
     }
 }
 
 struct Replay<'a> {
     traders: &'a mut RecordedTraders,
     node: &'a mut InstantNode,
-    /// The lots that the current aggressor is going to take from the book.
-    taken: i64,
 }
 
 impl StepExecutor for Replay<'_> {
@@ -86,6 +84,11 @@ impl StepExecutor for Replay<'_> {
         let is_listed = |id| engine.listing_status(id) == Some(ListingStatus::Listed);
         match step {
             Step::New(order, owner) => self.enter(order, owner),
+            Step::Aggressor(order, (session, cl_ord_id)) => {
+                let session = self.session(session);
+                let cl_ord_id = free_id(self.node, (session, cl_ord_id));
+                self.send(session, Command::ReportAggressor(ReportAggressor { cl_ord_id, ..order }));
+            }
             Step::Replace(replace, (_, cl_ord_id)) => self.replace(replace, cl_ord_id),
             Step::Shrink(reduce) => {
                 // The replace that follows has the same effect, unless it is rejected.
@@ -113,8 +116,8 @@ impl StepExecutor for Replay<'_> {
                 let session = self.session(session);
                 self.send(session, Command::ReportTrade(report));
             }
-            Step::LastPrice(set)
-                if set.uncross_quantity == 0 && engine.last_price(set.instrument) == Some(set.price) => {}
+            Step::LastPrice(SetLastPrice { instrument, price, uncross_quantity: 0 })
+                if !engine.has_stops() && (price == 0 || engine.last_price(instrument) == Some(price)) => {}
             Step::LastPrice(set) => self.send(ADMINISTRATOR, Command::SetLastPrice(set)),
             Step::Listing(Command::DefineInstrument(terms)) if engine.instrument(terms.id) == Some(&terms) => {}
             Step::Listing(command) => self.send(ADMINISTRATOR, command),
@@ -144,18 +147,13 @@ impl StepExecutor for Replay<'_> {
         }
     }
 
-    fn take(&mut self, order: NewOrder, depth: Depth) -> i64 {
-        let whole = NewOrder { quantity: self.taken + order.quantity, ..order };
-        let lots = (tradable_lots(self.node.replica(), &whole, depth) - self.taken).max(0);
-        self.taken += lots;
-        lots
-    }
-
-    fn complete(&mut self, order: NewOrder, owner: Owner) {
-        let quantity = order.quantity + std::mem::take(&mut self.taken);
+    fn take(&mut self, order: ReportAggressor, owner: Owner, depth: Depth) -> i64 {
+        let quantity = tradable_lots(self.node.replica(), &order, depth);
+        self.traders.last_trades.clear();
         if quantity > 0 {
-            self.enter(NewOrder { quantity, ..order }.into(), owner);
+            self.play(Step::Aggressor(ReportAggressor { quantity, ..order }, owner));
         }
+        quantity
     }
 }
 

@@ -1,9 +1,9 @@
 //! Finds the auctions among the events of one timestamp. Market data lists only their executions and totals.
 
-use super::fills::{UNSEEN_ID, UNSEEN_IDS, unseen_order};
+use super::fills::{UNSEEN_ID, UNSEEN_IDS};
 use super::instant::{Execution, Heads, Item};
 use super::step::{Auction, Step, Trade, is_within};
-use engine::command::{NewOrder, SetLastPrice, SetPhase, Side, TimeInForce, TradeKind, TradingPhase};
+use engine::command::{NewOrder, OrdType, SetLastPrice, SetPhase, Side, TimeInForce, TradeKind, TradingPhase};
 use engine::limits::{PRICE_MAX_TICKS, QUANTITY_MAX_LOTS};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -78,9 +78,9 @@ impl Run {
 
     /// Returns the steps that uncross the recorded volume at the recorded price.
     ///
-    /// A side's *marginal* price is the best that has unfilled lots, or else the auction's. The participants at that
-    /// price stay in their queue. One order, a tick ahead, stands for all others. A second, last in the queue, makes up
-    /// for the lots that another trader has taken from the participants before.
+    /// A side's *marginal* price is the best that has unfilled lots, or else the auction's. The displayed participants
+    /// stay in their queues, as far as they were served in priority. One order, a tick ahead of the marginal price,
+    /// stands for all others. A second makes up for the lots that another trader has taken from the participants before.
     fn matched(&self) -> Vec<Step> {
         let Trade { report, session, .. } = self.trades[0];
         let (instrument, price) = (report.instrument, report.price);
@@ -95,18 +95,21 @@ impl Run {
             let (marginal, ahead) = if side == Side::Buy { (head.max(price), 1) } else { (head.min(price), -1) };
             let has_queue = report.price_offset == 0 && self.is_fair(side, marginal, volume);
             for execution in self.executions.iter().filter(|execution| execution.side == side) {
-                if has_queue && execution.priority.price == marginal {
+                if has_queue || is_within(side, execution.priority.price, marginal + ahead) {
                     lots -= execution.reduce.quantity;
                     ends.extend(execution.has_ended.then_some(execution.reduce.orig_cl_ord_id));
                 } else {
                     steps.extend(execution.steps());
                 }
             }
-            for (limit, lots) in [((marginal + ahead).clamp(1, PRICE_MAX_TICKS), lots), (marginal, volume - lots)] {
+            let last = if has_queue { marginal } else { marginal + ahead };
+            for (limit, quantity) in [(marginal + ahead, lots), (last, volume - lots.max(0))] {
                 let cl_ord_id = unseen_ids.next().expect("there are two ids for each side");
-                let order = unseen_order(instrument, side, limit, lots);
-                let order = NewOrder { cl_ord_id, time_in_force: TimeInForce::GoodTillCancel, ..order };
-                if lots > 0 {
+                let (price, time_in_force) = (Some(limit.clamp(1, PRICE_MAX_TICKS)), TimeInForce::GoodTillCancel);
+                let ord_type = OrdType::Limit;
+                let order =
+                    NewOrder { cl_ord_id, price, quantity, instrument, account: 0, side, ord_type, time_in_force };
+                if quantity > 0 {
                     steps.push(Step::New(order.into(), (session, cl_ord_id)));
                     ends.push(cl_ord_id);
                 }
@@ -127,7 +130,7 @@ impl Run {
             if is_later || !is_within(side, priority.price, marginal) {
                 return false;
             }
-            queued += if is_marginal { reduce.quantity } else { 0 };
+            queued += reduce.quantity;
         }
         queued <= volume
     }

@@ -3,8 +3,8 @@
 //! A recorded aggressor meets the book again, with all its lots. Whoever has priority over the party that it traded
 //! with gets the lots first, and that party gets what is left.
 
-use super::step::{Maker, Owner, Step, Sweep, Trade};
-use engine::command::{NewOrder, OrdType, ReduceOrder, ReportTrade, SetLastPrice, Side, TimeInForce};
+use super::step::{Maker, Owner, Step, Sweep, Trade, is_within};
+use engine::command::{ReduceOrder, ReportAggressor, ReportTrade, SelfTradePrevention, SetLastPrice, Side};
 use engine::limits::{PRICE_MAX_TICKS, QUANTITY_MAX_LOTS};
 
 /// The id of the orders that stand for parties which the recording has no order for. No order id is this large.
@@ -26,27 +26,8 @@ pub trait StepExecutor {
     /// Executes a step, with this module's help if it is a sweep or a trade.
     fn play(&mut self, step: Step);
 
-    /// Returns the lots that an immediate-or-cancel order trades. A venue that can see its book puts the order off
-    /// until [`Venue::complete`], so that no stop is triggered before the aggressor has finished.
-    fn take(&mut self, order: NewOrder, depth: Depth) -> i64;
-
-    /// Sends the aggressor's last immediate-or-cancel order, which may have no lots.
-    fn complete(&mut self, order: NewOrder, owner: Owner);
-}
-
-/// Returns an immediate-or-cancel order with [`UNSEEN_ID`].
-pub fn unseen_order(instrument: u32, side: Side, limit: i64, quantity: i64) -> NewOrder {
-    let (ord_type, time_in_force) = (OrdType::Limit, TimeInForce::ImmediateOrCancel);
-    NewOrder {
-        cl_ord_id: UNSEEN_ID,
-        price: Some(limit),
-        quantity,
-        instrument,
-        account: 0,
-        side,
-        ord_type,
-        time_in_force,
-    }
+    /// Plays a [`Step::Aggressor`] with [`UNSEEN_ID`], and returns the lots that it trades.
+    fn take(&mut self, order: ReportAggressor, owner: Owner, depth: Depth) -> i64;
 }
 
 impl Sweep {
@@ -58,23 +39,29 @@ impl Sweep {
             (self.trades.iter().map(|it| it.report.quantity).sum::<i64>() + remainder).min(QUANTITY_MAX_LOTS);
         let mut last_reported = None;
         for trade in self.trades.iter().filter(|trade| trade.maker.is_none()) {
-            let taken = trade.take(venue, side, left, Depth::Limit);
+            let taken = trade.take(venue, side, trade.reach(side), left, Depth::Limit);
             let reported = trade.report(venue, left - taken);
             left -= taken + reported;
             if taken + reported > 0 {
                 last_reported = (reported > 0).then_some(trade);
             }
         }
-        let rests = remainder.min(left);
+        // A replaced order may have other lots here than in the recording, so it trades by itself.
+        let is_replaced = self.remainder.as_ref().is_some_and(|order| matches!(order.step, Step::Replace(..)));
+        let reserved = if is_replaced { remainder.min(left) } else { 0 };
         let displayed = || self.trades.iter().filter(|trade| trade.maker.is_some());
-        let (order, owner) = displayed().next().unwrap_or(last).taker(side, self.limit(), left - rests);
-        venue.complete(order, owner);
-        venue.play(Step::Traded(displayed().map(|trade| trade.id).collect()));
-        if let Some(trade) = last_reported.filter(|_| left == rests) {
-            venue.play(trade.last_price());
+        let first = displayed().next().unwrap_or(last);
+        if remainder > 0 || last_reported.is_some() {
+            let taken = first.take(venue, side, self.limit(), left - reserved, Depth::Limit);
+            (left, last_reported) = (left - taken, last_reported.filter(|_| taken == 0));
+        } else if left > 0 {
+            let (order, owner) = first.aggressor(side, self.limit(), left);
+            venue.play(Step::Aggressor(order, owner)); // a live venue need not wait for its response
         }
-        self.remainder.iter().flat_map(|order| order.steps(rests)).for_each(|step| venue.play(step));
+        venue.play(Step::Traded(displayed().map(|trade| trade.id).collect()));
+        self.remainder.iter().flat_map(|order| order.steps(remainder.min(left))).for_each(|step| venue.play(step));
         self.makers().filter(|maker| maker.has_ended).for_each(|maker| venue.play(Step::end(maker.id)));
+        venue.play(last_reported.map_or(last.trigger_stops(), Trade::last_price));
     }
 
     /// Returns the steps that follow those of [`Trade::as_recorded`], if no other trader is involved.
@@ -105,30 +92,25 @@ impl Trade {
     /// Plays a trade that only orders ahead of every recorded one can take part in. If its side is unknown, it was a
     /// sale into any bid that it reaches, or else a purchase.
     pub fn play(&self, venue: &mut impl StepExecutor) {
-        let (mut left, mut taking_side) = (self.report.quantity, Side::Sell);
+        let mut left = self.report.quantity;
         for side in [Side::Sell, Side::Buy].into_iter().filter(|side| self.side.is_none_or(|known| known == *side)) {
             if left == self.report.quantity {
-                left -= self.take(venue, side, left, Depth::FirstRecorded);
-                taking_side = side;
+                left -= self.take(venue, side, self.reach(side), left, Depth::FirstRecorded);
             }
         }
         if let Some(maker) = self.maker.filter(|_| left > 0) {
             venue.play(Step::Execute(ReduceOrder { orig_cl_ord_id: maker.id, quantity: left }));
         }
         self.report(venue, left);
-        let (order, owner) = self.taker(taking_side, self.reach(taking_side), 0);
-        venue.complete(order, owner);
-        if left > 0 {
-            venue.play(self.last_price());
-        }
         self.maker.filter(|maker| maker.has_ended).into_iter().for_each(|maker| venue.play(Step::end(maker.id)));
+        venue.play(if left > 0 { self.last_price() } else { self.trigger_stops() });
     }
 
     /// Returns the recording's own steps, except for the last price.
     pub fn as_recorded(&self) -> impl Iterator<Item = Step> + use<> {
         let step = match self.maker.and(self.side) {
             Some(side) => {
-                let (order, owner) = self.taker(side, self.report.price, self.report.quantity);
+                let (order, owner) = self.aggressor(side, self.report.price, self.report.quantity);
                 Step::New(order.into(), owner)
             }
             None => Step::Report(self.report, self.session),
@@ -145,20 +127,24 @@ impl Trade {
         })
     }
 
-    fn taker(&self, side: Side, limit: i64, lots: i64) -> (NewOrder, Owner) {
-        let (id, cl_ord_id) = self.maker.map_or((UNSEEN_ID, UNSEEN_ID), |maker| maker.taker);
-        let order = unseen_order(self.report.instrument, side, limit.clamp(1, PRICE_MAX_TICKS), lots);
-        (NewOrder { cl_ord_id: id, ..order }, (self.session, cl_ord_id))
+    /// Returns the step that triggers the stops which the instrument's last trade has reached.
+    fn trigger_stops(&self) -> Step {
+        Step::LastPrice(SetLastPrice { instrument: self.report.instrument, price: 0, uncross_quantity: 0 })
     }
 
-    /// Offers `lots` to the orders that come before the trade's resting party. Returns how many they take.
-    fn take(&self, venue: &mut impl StepExecutor, side: Side, lots: i64, depth: Depth) -> i64 {
-        match self.reach(side) {
-            limit @ 1..=PRICE_MAX_TICKS if lots > 0 => {
-                venue.take(unseen_order(self.report.instrument, side, limit, lots), depth)
-            }
-            _ => 0,
-        }
+    fn aggressor(&self, side: Side, limit: i64, quantity: i64) -> (ReportAggressor, Owner) {
+        let (cl_ord_id, recorded_id) = self.maker.map_or((UNSEEN_ID, UNSEEN_ID), |maker| maker.taker);
+        let (instrument, price) = (self.report.instrument, limit.clamp(1, PRICE_MAX_TICKS));
+        let self_trade_prevention = SelfTradePrevention::None;
+        let order = ReportAggressor { cl_ord_id, price, quantity, instrument, side, self_trade_prevention };
+        (order, (self.session, recorded_id))
+    }
+
+    /// Offers `lots` to the orders up to `limit`. Returns how many they take.
+    fn take(&self, venue: &mut impl StepExecutor, side: Side, limit: i64, lots: i64, depth: Depth) -> i64 {
+        let (order, owner) = self.aggressor(side, limit, lots);
+        let may_trade = lots > 0 && is_within(side, limit, order.price);
+        if may_trade { venue.take(ReportAggressor { cl_ord_id: UNSEEN_ID, ..order }, owner, depth) } else { 0 }
     }
 
     /// Reports as much of the trade as the aggressor has `left`, and returns those lots.

@@ -7,7 +7,7 @@
 use super::player::Player;
 use crate::import::log_builder::TAKER_SESSION;
 use engine::Engine;
-use engine::event::{Event, Replaced};
+use engine::event::{Event, Fill, Replaced};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// An instrument, a side and a price.
@@ -48,15 +48,39 @@ impl Player {
             return true;
         }
         self.release_replace();
-        match (events, &mut self.import) {
-            ([Event::Replaced(replaced)], Some(import)) => import.held = Some(*replaced),
-            ([Event::Accepted(taker), Event::Filled(fill)], Some(_)) if taker.session == TAKER_SESSION => {
+        match events {
+            [Event::Replaced(replaced)] => self.import.iter_mut().for_each(|import| import.held = Some(*replaced)),
+            [Event::Accepted(taker), Event::Filled(fill)] if taker.session == TAKER_SESSION => {
                 self.trade(engine, fill, TAKER_SESSION);
                 self.end_matching();
+            }
+            [incoming @ (Event::Accepted(_) | Event::Replaced(_)), rest @ ..]
+                if fills(rest).any(|fill| !self.passed_over(fill).is_empty()) =>
+            {
+                self.take_apart(engine, incoming, rest)
             }
             _ => return false,
         }
         true
+    }
+
+    /// Plays an order that the import has matched in a queue which it had reordered, as executions and a remainder.
+    fn take_apart(&mut self, engine: &Engine, incoming: &Event, rest: &[Event]) {
+        fills(rest).for_each(|fill| self.trade(engine, fill, TAKER_SESSION));
+        self.end_matching();
+        let traded = fills(rest).map(|fill| fill.quantity).sum::<i64>();
+        let Some(taker) = fills(rest).last().map(|fill| fill.taker) else { return };
+        let live = engine.order(taker.session, taker.cl_ord_id);
+        if live.is_some() {
+            *self.filled_before.entry(taker.order_id).or_default() += traded;
+        }
+        match (incoming, live) {
+            (Event::Replaced(replaced), _) => {
+                self.replace(&Replaced { leaves: taker.leaves, ..*replaced }, &mut &[][..])
+            }
+            (_, Some(order)) => self.restore(taker.session, &order),
+            _ => {}
+        }
     }
 
     /// Plays the held replace, which has turned out to be a trader's.
@@ -65,6 +89,10 @@ impl Player {
             self.replace(&replaced, &mut &[][..]);
         }
     }
+}
+
+fn fills(events: &[Event]) -> impl Iterator<Item = &Fill> {
+    events.iter().filter_map(|event| if let Event::Filled(fill) = event { Some(fill) } else { None })
 }
 
 fn is_undone(raised: &Replaced, lowered: &Replaced) -> bool {

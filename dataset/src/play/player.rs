@@ -5,6 +5,7 @@
 //! as an expiry or a disconnect, becomes a cancel. A stop order is sent at its recorded trigger time. Whatever other
 //! traders do, a recorded order does not outlive its recorded end.
 
+use super::fills::UNSEEN_ID;
 use super::hours::TradingDay;
 use super::imports::Import;
 use super::instant::{self, Execution, Heads, Item, Market, Priority};
@@ -12,7 +13,7 @@ use super::nights::Nights;
 use super::step::{Arrival, Maker, Message, Owner, Step, Trade};
 use super::units::Target;
 use crate::import::AUCTION_DURATION_MAX_NS;
-use crate::import::log_builder::{BOOK_SESSION, OPENING_FRAMES, is_import};
+use crate::import::log_builder::{BOOK_SESSION, OPENING_FRAMES, TAKER_SESSION, is_import};
 use engine::command::{
     AmendInstrument, Attributes, CancelOrder, Command, DelistInstrument, ExtendedOrder, Instrument, NewOrder, OrdType,
     ReduceOrder, ReplaceOrder, SelfTradePrevention, SetLastPrice, SetPhase, Side, TimeInForce, TradeKind, TradingPhase,
@@ -150,7 +151,7 @@ impl Player {
         let next = match events {
             [Event::Cancelled(order)] if order.reason == CancelReason::Executed => order.instrument,
             [Event::Reduced(order)] if order.reason == CancelReason::Executed => order.instrument,
-            [Event::Filled(fill)] if fill.kind == TradeKind::Auction => fill.instrument,
+            [_, Event::Filled(fill)] if fill.kind == TradeKind::Auction => fill.instrument,
             _ => return false,
         };
         self.import.is_some()
@@ -278,7 +279,9 @@ impl Player {
         let passed = if is_execution { self.passed_over(fill) } else { Vec::new() };
         let maker = is_execution.then(|| {
             report.kind = TradeKind::Other;
-            let (id, taker) = (fill.maker.order_id, (fill.taker.order_id, fill.taker.cl_ord_id));
+            // A file's own order may still need its id.
+            let taker_id = if fill.taker.session == TAKER_SESSION { fill.taker.order_id } else { UNSEEN_ID + 1 };
+            let (id, taker) = (fill.maker.order_id, (taker_id, fill.taker.cl_ord_id));
             Maker { id, has_ended: fill.maker.leaves == 0 && self.forget(id), taker }
         });
         // Of the ticks around the price, the one nearer to the previous price triggers no stop that it should not.
@@ -297,7 +300,7 @@ impl Player {
     }
 
     /// Returns the live orders at an execution's price that are older than its maker.
-    fn passed_over(&self, fill: &Fill) -> Vec<u64> {
+    pub(super) fn passed_over(&self, fill: &Fill) -> Vec<u64> {
         let arrival = |id: u64| self.resting.get(&id).map(|order| order.priority.arrival);
         let is_older = |id: &u64| arrival(*id).zip(arrival(fill.maker.order_id)).is_some_and(|(it, maker)| it < maker);
         self.moved_at(fill.instrument, opposite(fill.taker_side), fill.price).filter(is_older).collect()

@@ -4,7 +4,7 @@ use super::fills::{Depth, StepExecutor};
 use super::{OrderTotals, Owner, Step};
 use crate::encoding::encode;
 use engine::command::{
-    Attributes, CancelOrder, Command, ExtendedOrder, NewOrder, ReduceOrder, ReplaceOrder, SelfTradePrevention,
+    CancelOrder, Command, ExtendedOrder, ReduceOrder, ReplaceOrder, ReportAggressor, SelfTradePrevention,
 };
 use engine::limits::COMMAND_BODY_BYTES_MAX;
 use engine::rows::{CommandRow, NO_PRICE};
@@ -34,7 +34,7 @@ pub trait Session {
     /// Waits for all responses. Returns the lots that orders with `UNSEEN_ID` have traded since the last call.
     fn unseen_lots(&mut self) -> Result<i64, Self::Error>;
 
-    /// Returns true if the venue accepts the session's `SetLastPrice`.
+    /// Returns true if the venue accepts the session's `SetLastPrice` and `ReportAggressor`.
     fn sets_last_prices(&mut self) -> Result<bool, Self::Error>;
 }
 
@@ -68,6 +68,10 @@ impl<S: Session> StepExecutor for LiveVenue<'_, S> {
         self.totals.resolve(&mut step);
         match step {
             Step::New(order, _) => self.push(&order.into()),
+            Step::Aggressor(order, _) => {
+                let command = self.aggressor(order);
+                self.push(&command);
+            }
             Step::Replace(replace, _) => self.push(&Command::Replace(replace)),
             Step::Shrink(reduce) => self.push_precaution(&Command::Reduce(reduce)),
             // Unlike `ReportExecution`, a reduce needs neither a role nor a recent venue.
@@ -95,20 +99,15 @@ impl<S: Session> StepExecutor for LiveVenue<'_, S> {
         }
     }
 
-    fn take(&mut self, order: NewOrder, depth: Depth) -> i64 {
+    fn take(&mut self, mut order: ReportAggressor, _: Owner, depth: Depth) -> i64 {
         // All recorded orders are this session's, so self-trade prevention stops the order at the first of them.
-        let self_trade_prevention =
-            if depth == Depth::FirstRecorded { SelfTradePrevention::CancelNewest } else { SelfTradePrevention::None };
-        let attributes = Attributes { self_trade_prevention, ..Attributes::NONE };
-        self.push_precaution(&ExtendedOrder { order, attributes }.into());
+        if depth == Depth::FirstRecorded {
+            order.self_trade_prevention = SelfTradePrevention::CancelNewest;
+        }
+        let command = self.aggressor(order);
+        self.push_precaution(&command);
         self.send();
         self.call(S::unseen_lots)
-    }
-
-    fn complete(&mut self, order: NewOrder, _: Owner) {
-        if order.quantity > 0 {
-            self.push(&Command::New(order));
-        }
     }
 }
 
@@ -121,6 +120,10 @@ impl<S: Session> LiveVenue<'_, S> {
             None => {}
         }
         T::default()
+    }
+
+    fn aggressor(&mut self, order: ReportAggressor) -> Command {
+        if self.call(S::sets_last_prices) { Command::ReportAggressor(order) } else { ExtendedOrder::from(order).into() }
     }
 
     fn send(&mut self) {

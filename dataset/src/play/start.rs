@@ -47,7 +47,8 @@ impl Player {
         }
     }
 
-    fn restore(&mut self, session: u32, order: &LiveOrder) {
+    /// Enters a live order with its open quantity.
+    pub(super) fn restore(&mut self, session: u32, order: &LiveOrder) {
         let LiveOrder { order_id, price, instrument, side, ord_type, time_in_force, attributes, .. } = *order;
         if order.filled > 0 {
             self.filled_before.insert(order_id, order.filled);

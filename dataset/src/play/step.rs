@@ -1,8 +1,8 @@
 //! The steps of a playback. Prices and quantities are the target's, and client order ids are recorded order ids.
 
 use engine::command::{
-    CancelOrder, Command, ExtendedOrder, ReduceOrder, ReplaceOrder, ReportTrade, SetLastPrice, SetPhase, Side,
-    TradeKind,
+    CancelOrder, Command, ExtendedOrder, ReduceOrder, ReplaceOrder, ReportAggressor, ReportTrade, SetLastPrice,
+    SetPhase, Side, TradeKind,
 };
 
 /// An order's session and client order id in the recording.
@@ -13,6 +13,8 @@ pub type Owner = (u32, u64);
 pub enum Step {
     /// Enters an order.
     New(ExtendedOrder, Owner),
+    /// Matches a part of an aggressor, without triggering stops.
+    Aggressor(ReportAggressor, Owner),
     /// Replaces an order. The quantity is the change of its total, until [`super::OrderTotals`] has resolved it.
     Replace(ReplaceOrder, Owner),
     /// Precedes a replace that lowers an order's total by this quantity. It cancels the order if another trader has

@@ -126,7 +126,7 @@ pub struct ReportTrade {
 pub struct SetLastPrice {
     /// Instrument id.
     pub instrument: u32,
-    /// Price in ticks.
+    /// Price in ticks; 0 keeps the last price.
     pub price: i64,
     /// Up to this many lots of a crossed book first trade at `price`, as in an auction.
     pub uncross_quantity: i64,

@@ -71,6 +71,8 @@ pub enum Command {
     ReportExecution(ReduceOrder),
     /// Sets the last price.
     SetLastPrice(SetLastPrice),
+    /// Enters an order whose trades trigger no stop.
+    ReportAggressor(ReportAggressor),
     /// Sets the risk limits of a session or an account.
     SetLimits(SetLimits),
     /// Sets the position of a session or an account.
@@ -99,6 +101,7 @@ impl Command {
                 let terms = Some((order.instrument, order.side, order.price.unwrap_or(0)));
                 Some(PrefetchHint { terms, account: order.account, ..hint_for(order.cl_ord_id) })
             }
+            Self::ReportAggressor(order) => Some(hint_for(order.cl_ord_id)),
             Self::Cancel(cancel) => Some(hint_for(cancel.orig_cl_ord_id)),
             Self::Reduce(reduce) | Self::ReportExecution(reduce) => Some(hint_for(reduce.orig_cl_ord_id)),
             Self::Replace(replace) => Some(hint_for(replace.orig_cl_ord_id)),
@@ -139,6 +142,7 @@ impl Command {
             Self::ReportTrade(_) => report_trade_codec::SBE_TEMPLATE_ID,
             Self::ReportExecution(_) => report_execution_codec::SBE_TEMPLATE_ID,
             Self::SetLastPrice(_) => set_last_price_codec::SBE_TEMPLATE_ID,
+            Self::ReportAggressor(_) => messages::report_aggressor_codec::SBE_TEMPLATE_ID,
             Self::SetLimits(_) => set_limits_codec::SBE_TEMPLATE_ID,
             Self::NameAccount(..) => messages::name_account_codec::SBE_TEMPLATE_ID,
             Self::SetPosition(_) => set_position_codec::SBE_TEMPLATE_ID,
@@ -164,6 +168,7 @@ impl Command {
                     | Self::ReportTrade(_)
                     | Self::ReportExecution(_)
                     | Self::SetLastPrice(_)
+                    | Self::ReportAggressor(_)
             )
     }
 }
@@ -196,6 +201,33 @@ pub struct ExtendedOrder {
     pub order: NewOrder,
     /// The optional attributes.
     pub attributes: Attributes,
+}
+
+/// An immediate-or-cancel limit order that repeats a part of another market's aggressor. The stops that its trades
+/// reach wait for a [`SetLastPrice`], or for the next trade.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ReportAggressor {
+    /// Client order id.
+    pub cl_ord_id: u64,
+    /// Limit price in ticks.
+    pub price: i64,
+    /// Quantity in lots.
+    pub quantity: i64,
+    /// Instrument id.
+    pub instrument: u32,
+    /// Side.
+    pub side: Side,
+    /// The action at an order of the same session.
+    pub self_trade_prevention: SelfTradePrevention,
+}
+
+impl From<ReportAggressor> for ExtendedOrder {
+    fn from(aggressor: ReportAggressor) -> Self {
+        let ReportAggressor { cl_ord_id, price, quantity, instrument, side, self_trade_prevention } = aggressor;
+        let (price, ord_type, time_in_force) = (Some(price), OrdType::Limit, TimeInForce::ImmediateOrCancel);
+        let order = NewOrder { cl_ord_id, price, quantity, instrument, account: 0, side, ord_type, time_in_force };
+        Self { order, attributes: Attributes { self_trade_prevention, ..Attributes::NONE } }
+    }
 }
 
 impl From<NewOrder> for ExtendedOrder {

@@ -7,9 +7,9 @@ use messages::{
     cancel_order_extended_codec, clear_schedule_codec, configure_session_codec, define_instrument_codec,
     delist_instrument_codec, drop_copy_codec, mass_cancel_codec, message_header_codec, new_order_codec,
     new_order_extended_codec, reduce_order_codec, replace_order_codec, replace_order_extended_codec,
-    report_execution_codec, report_trade_codec, schedule_phase_codec, set_halt_codec, set_instrument_rules_codec,
-    set_instrument_rules_extended_codec, set_kill_switch_codec, set_last_price_codec, set_limits_codec,
-    set_phase_codec, set_position_codec, set_user_status_codec,
+    report_aggressor_codec, report_execution_codec, report_trade_codec, schedule_phase_codec, set_halt_codec,
+    set_instrument_rules_codec, set_instrument_rules_extended_codec, set_kill_switch_codec, set_last_price_codec,
+    set_limits_codec, set_phase_codec, set_position_codec, set_user_status_codec,
 };
 
 /// A message whose length has been checked.
@@ -231,6 +231,18 @@ impl<'a> Fields<'a> {
         let message = wrap!(set_last_price_codec::SetLastPriceDecoder, self);
         let (instrument, price) = (message.instrument(), message.last_px());
         SetLastPrice { instrument, price, uncross_quantity: message.uncross_qty() }
+    }
+
+    pub fn report_aggressor(&self) -> ReportAggressor {
+        let message = wrap!(report_aggressor_codec::ReportAggressorDecoder, self);
+        ReportAggressor {
+            cl_ord_id: message.cl_ord_id(),
+            price: message.price(),
+            quantity: message.order_qty(),
+            instrument: message.instrument(),
+            side: message.side(),
+            self_trade_prevention: message.self_trade_prevention(),
+        }
     }
 
     pub fn set_limits(&self) -> SetLimits {

@@ -13,9 +13,9 @@ use messages::{
     clear_schedule_codec, configure_session_codec, define_asset_codec, define_instrument_codec,
     delist_instrument_codec, drop_copy_codec, mass_cancel_codec, message_header_codec, new_order_codec,
     new_order_extended_codec, reduce_order_codec, replace_order_codec, replace_order_extended_codec,
-    report_execution_codec, report_trade_codec, schedule_phase_codec, set_halt_codec, set_instrument_rules_codec,
-    set_instrument_rules_extended_codec, set_kill_switch_codec, set_last_price_codec, set_limits_codec,
-    set_phase_codec, set_position_codec, set_user_status_codec, transfer_codec,
+    report_aggressor_codec, report_execution_codec, report_trade_codec, schedule_phase_codec, set_halt_codec,
+    set_instrument_rules_codec, set_instrument_rules_extended_codec, set_kill_switch_codec, set_last_price_codec,
+    set_limits_codec, set_phase_codec, set_position_codec, set_user_status_codec, transfer_codec,
 };
 
 /// Block length of `MassCancel` in schema versions 0 and 1, without an account.
@@ -135,6 +135,7 @@ fn decode_extended(template: u16, fields: &Fields) -> Command {
         report_trade_codec::SBE_TEMPLATE_ID => Command::ReportTrade(fields.report_trade()),
         report_execution_codec::SBE_TEMPLATE_ID => Command::ReportExecution(fields.report_execution()),
         set_last_price_codec::SBE_TEMPLATE_ID => Command::SetLastPrice(fields.set_last_price()),
+        report_aggressor_codec::SBE_TEMPLATE_ID => Command::ReportAggressor(fields.report_aggressor()),
         name_account_codec::SBE_TEMPLATE_ID => fields.name_account(),
         set_limits_codec::SBE_TEMPLATE_ID => Command::SetLimits(fields.set_limits()),
         set_position_codec::SBE_TEMPLATE_ID => Command::SetPosition(fields.set_position()),
@@ -185,6 +186,9 @@ fn block_min(template: u16, logic_version: u32) -> Option<u16> {
             report_execution_codec::SBE_BLOCK_LENGTH
         }
         set_last_price_codec::SBE_TEMPLATE_ID if logic_version >= LAST_PRICES => set_last_price_codec::SBE_BLOCK_LENGTH,
+        report_aggressor_codec::SBE_TEMPLATE_ID if logic_version >= LAST_PRICES => {
+            report_aggressor_codec::SBE_BLOCK_LENGTH
+        }
         define_asset_codec::SBE_TEMPLATE_ID.. if logic_version >= FUNDS => FundsCommand::block_length(template)?,
         _ => return CalendarCommand::block_length(template),
     })

@@ -44,6 +44,12 @@ pub fn encode_order_command(command: &Command, buffer: &mut [u8]) -> usize {
         Command::SetLastPrice(set) => message!(set_last_price_codec::SetLastPriceEncoder, buffer, |message| {
             message.last_px(set.price).uncross_qty(set.uncross_quantity).instrument(set.instrument)
         }),
+        Command::ReportAggressor(order) => {
+            message!(report_aggressor_codec::ReportAggressorEncoder, buffer, |message| {
+                message.cl_ord_id(order.cl_ord_id).price(order.price).order_qty(order.quantity);
+                message.instrument(order.instrument).side(order.side).self_trade_prevention(order.self_trade_prevention)
+            })
+        }
         _ => unreachable!("not an order command"),
     }
 }

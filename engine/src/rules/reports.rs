@@ -6,7 +6,7 @@
 
 use super::{CommandResult, check};
 use crate::engine::Engine;
-use crate::protocol::command::{OptionalSide, ReportTrade, SetLastPrice, Side};
+use crate::protocol::command::{OptionalSide, ReportAggressor, ReportTrade, SetLastPrice, Side};
 use crate::protocol::event::{Event, Fill, Party};
 use crate::protocol::fees::FillFees;
 use messages::{report_trade_codec, set_last_price_codec};
@@ -44,6 +44,18 @@ impl Engine {
     }
 
     #[cold]
+    pub(crate) fn report_aggressor(
+        &mut self,
+        session: u32,
+        aggressor: ReportAggressor,
+        events: &mut Vec<Event>,
+    ) -> CommandResult {
+        self.new_order_extended(session, &aggressor.into(), events)?;
+        self.tasks.withdraw_stop_cascade();
+        Ok(())
+    }
+
+    #[cold]
     pub(crate) fn set_last_price(
         &mut self,
         session: u32,
@@ -52,7 +64,9 @@ impl Engine {
     ) -> CommandResult {
         let SetLastPrice { instrument, price, uncross_quantity } = *set;
         let book = self.listed_book(instrument)?;
-        check::price(price)?;
+        if (price, uncross_quantity) != (0, 0) {
+            check::price(price)?;
+        }
         if uncross_quantity != 0 {
             check::quantity(uncross_quantity)?;
         }
@@ -60,7 +74,9 @@ impl Engine {
         if uncross_quantity != 0 {
             self.uncross_at(session, book, price, uncross_quantity, events);
         }
-        self.trades.set_last_price(book, price);
+        if price != 0 {
+            self.trades.set_last_price(book, price);
+        }
         if self.is_continuous(book) {
             self.begin_stop_cascade(book);
         }

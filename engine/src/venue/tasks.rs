@@ -49,6 +49,14 @@ impl Tasks {
         self.is_dirty = true;
     }
 
+    /// Removes the stop cascade that this frame has just begun, if there is one.
+    pub(crate) fn withdraw_stop_cascade(&mut self) {
+        if self.started_in_frame > 0 && matches!(self.queue.back(), Some(Task::StopCascade { .. })) {
+            self.queue.pop_back();
+            self.started_in_frame -= 1;
+        }
+    }
+
     /// Returns the tasks in run order.
     pub(crate) fn iter(&self) -> impl Iterator<Item = &Task> {
         self.queue.iter()

@@ -305,6 +305,14 @@ impl Random {
                 price: 97 + self.below(7) as i64,
                 uncross_quantity: self.choose(&[0, 1, 7, 900, -1]),
             }),
+            4 if self.below(2) == 0 => Command::ReportAggressor(ReportAggressor {
+                cl_ord_id: 1_000 + self.below(9),
+                price: 97 + self.below(7) as i64,
+                quantity: self.choose(&[1, 7, 900, 0]),
+                instrument,
+                side: self.choose(&[Side::Buy, Side::Sell]),
+                self_trade_prevention: self.choose(&[SelfTradePrevention::None, SelfTradePrevention::CancelNewest]),
+            }),
             4 => Command::BustTrade(BustTrade { trade_id: 1 + self.below(60) }),
             5 => Command::SetInstrumentRules(SetInstrumentRules {
                 instrument,

@@ -19,6 +19,7 @@ pub fn body(command: &Command) -> Vec<u8> {
         | Command::ReportTrade(_)
         | Command::ReportExecution(_)
         | Command::SetLastPrice(_)
+        | Command::ReportAggressor(_)
         | Command::MassCancel(_) => engine::encode_order_command(command, &mut buffer),
         Command::Customer(command) => return command.encode(),
         Command::Funds(command) => return command.encode(),

@@ -6,7 +6,7 @@ use engine::limits::{POSITION_MAX_LOTS, PRICE_MAX_TICKS, RATE_INTERVAL_MAX_NS, S
 const HEADER_BYTES: usize = 8;
 
 /// The widths of the fields of every command, by template.
-const FIELD_WIDTHS: [(u16, &[usize]); 32] = [
+const FIELD_WIDTHS: [(u16, &[usize]); 33] = [
     (10, &[8, 8, 8, 4, 4, 1, 1, 1]),
     (11, &[8]),
     (12, &[8, 8]),
@@ -32,6 +32,7 @@ const FIELD_WIDTHS: [(u16, &[usize]); 32] = [
     (141, &[8, 8, 4, 1, 1, 1]),
     (142, &[8, 8]),
     (143, &[8, 8, 4]),
+    (144, &[8, 8, 8, 4, 1, 1]),
     (160, &[8, 8, 1]),
     (161, &[4, 8, 8, 8, 1, 8, 1, 8, 8, 8, 8, 4, 4, 4]),
     (162, &[4, 4, 4, 8, 8, 1]),

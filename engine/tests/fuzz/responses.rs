@@ -15,7 +15,9 @@ pub fn are_valid(session: u32, command: &Command, events: &[Event]) -> bool {
     };
     match command {
         Command::New(_) => starts_with(|event| matches!(event, Event::Accepted(_))),
-        Command::NewExtended(_) => starts_with(|event| matches!(event, Event::AcceptedExtended(_))),
+        Command::NewExtended(_) | Command::ReportAggressor(_) => {
+            starts_with(|event| matches!(event, Event::AcceptedExtended(_)))
+        }
         Command::Replace(_) | Command::ReplaceExtended(_) => starts_with(|event| matches!(event, Event::Replaced(_))),
         Command::Cancel(_) | Command::CancelExtended(_) => only(is_requested_cancel),
         Command::Reduce(_) => only(|event| matches!(event, Event::Reduced(_)) || is_requested_cancel(event)),
@@ -61,6 +63,7 @@ fn expected_reject(session: u32, command: &Command) -> Rejected {
     let cl_ord_id = match command {
         Command::New(order) => order.cl_ord_id,
         Command::NewExtended(extended) => extended.order.cl_ord_id,
+        Command::ReportAggressor(order) => order.cl_ord_id,
         Command::Cancel(cancel) => cancel.orig_cl_ord_id,
         Command::Reduce(reduce) | Command::ReportExecution(reduce) => reduce.orig_cl_ord_id,
         Command::Replace(replace) => replace.orig_cl_ord_id,

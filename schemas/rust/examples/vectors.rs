@@ -401,6 +401,10 @@ fn administration() -> Vec<Vector> {
         vector!(set_last_price_codec::SetLastPrice, SetLastPriceEncoder, SetLastPriceDecoder, {
             last_px: 58_562, uncross_qty: 40, instrument: 7,
         }),
+        vector!(report_aggressor_codec::ReportAggressor, ReportAggressorEncoder, ReportAggressorDecoder, {
+            cl_ord_id: 11, price: 58_562, order_qty: 40, instrument: 7, side: seriatim::side::Side::Sell,
+            self_trade_prevention: seriatim::self_trade_prevention::SelfTradePrevention::CancelNewest,
+        }),
         vector!(set_user_status_codec::SetUserStatus, SetUserStatusEncoder, SetUserStatusDecoder, {
             user: b"desk\0\0\0\0\0\0\0\0\0\0\0\0", session: 9, action: seriatim::user_action::UserAction::Kill,
         }),

@@ -136,6 +136,7 @@ pub mod replace_order_extended_codec;
 pub mod replaced_codec;
 pub mod replies_request_codec;
 pub mod reply_codec;
+pub mod report_aggressor_codec;
 pub mod report_execution_codec;
 pub mod report_trade_codec;
 pub mod resend_codec;

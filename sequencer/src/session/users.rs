@@ -11,7 +11,7 @@ use messages::roles::Roles;
 use messages::{
     ReadBuf, amend_instrument_codec, cancel_order_extended_codec, define_asset_codec, define_instrument_codec,
     delist_instrument_codec, deposit_codec, drop_copy_codec, list_client_codec, new_order_codec, open_session_codec,
-    replace_order_extended_codec, report_execution_codec, report_trade_codec, revoke_key_codec,
+    replace_order_extended_codec, report_aggressor_codec, report_execution_codec, report_trade_codec, revoke_key_codec,
     set_customer_status_codec, set_fees_codec, set_halt_codec, set_instrument_rules_extended_codec,
     set_kill_switch_codec, set_last_price_codec, set_user_status_codec, transfer_codec,
 };
@@ -118,7 +118,11 @@ pub fn is_allowed(roles: Roles, template: u16, logic_version: u32) -> bool {
         {
             roles.get_administer()
         }
-        set_last_price_codec::SBE_TEMPLATE_ID if logic_version >= LAST_PRICES => roles.get_administer(),
+        set_last_price_codec::SBE_TEMPLATE_ID | report_aggressor_codec::SBE_TEMPLATE_ID
+            if logic_version >= LAST_PRICES =>
+        {
+            roles.get_administer()
+        }
         set_customer_status_codec::SBE_TEMPLATE_ID..=revoke_key_codec::SBE_TEMPLATE_ID
             if logic_version >= CUSTOMERS =>
         {

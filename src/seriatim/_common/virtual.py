@@ -26,7 +26,10 @@ def require_real_time(what: str, advice: str) -> None:
     if VIRTUAL.venue is not None:
         raise not_simulated(what, advice)
     if LIBRARY_THREADS and threading.current_thread() in LIBRARY_THREADS:
-        raise not_simulated("reach a real venue from a library's thread or an exit handler", "trade in a task, or with asyncio.to_thread")
+        raise not_simulated(
+            "reach a real venue from a library's thread or an exit handler",
+            "trade in a task, or with asyncio.to_thread",
+        )
 
 
 def not_simulated(what: str, advice: str) -> NotSimulated:

@@ -183,13 +183,13 @@ class Queues:
         executions = [execution for execution in auction.executions if execution.side == side]
         marginal, is_fair = auction.best_unfilled.get(side, price), side not in auction.breaks_priority
         for order in queue:
-            if order.is_program and order.is_better(marginal):
+            if order.is_better(marginal):
                 lots -= self.fill(order, lots, price, "auction, better limit")
             elif order.is_program and order.price != marginal:
                 self.cases["auction, behind an unfilled order"] += 1
         lots -= max(0, auction.volume - sum(execution.quantity for execution in executions))
         for execution in executions:
-            if execution.price != marginal or not is_fair:
+            if not is_fair and side * (execution.price - marginal) <= 0:
                 self.fill(self.recorded[execution.order], execution.quantity, price, "")
                 lots -= execution.quantity
         for order in queue:

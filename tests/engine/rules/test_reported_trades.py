@@ -8,6 +8,7 @@ from seriatim.engine import (
     BustTrade,
     DelistInstrument,
     FieldOutOfRangeError,
+    ReportAggressor,
     ReportExecution,
     ReportTrade,
     SetLastPrice,
@@ -96,8 +97,17 @@ def test_a_crossed_book_trades_at_a_given_price(
     assert (harness.book(Side.BUY), harness.book(Side.SELL)) == (bids, asks)
 
 
+def test_the_stops_that_an_aggressor_reaches_wait_for_a_last_price(harness: EngineHarness):
+    harness.sell(1, 5, 103)
+    harness.buy(2, 2, stop_price=102)
+    harness.do(ReportAggressor(3, 1, Side.BUY, 1, 103))
+    assert harness.book(Side.SELL) == [(103, 4)]
+    harness.do(SetLastPrice(1, 0))
+    assert harness.book(Side.SELL) == [(103, 2)]
+
+
 def test_an_invalid_last_price_is_rejected(harness: EngineHarness, new_harness: Callable[..., EngineHarness]):
     assert harness.do(SetLastPrice(3, 100)) == ["rejected: UNKNOWN_INSTRUMENT"]
-    assert harness.do(SetLastPrice(1, 0)) == ["rejected: INVALID_PRICE"]
+    assert harness.do(SetLastPrice(1, 0, 5)) == ["rejected: INVALID_PRICE"]
     assert harness.do(SetLastPrice(1, 100, -1)) == ["rejected: INVALID_QUANTITY"]
     assert new_harness(logic_version=8).do(SetLastPrice(1, 100)) == ["rejected: UNKNOWN_COMMAND"]

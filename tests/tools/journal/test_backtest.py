@@ -1,6 +1,7 @@
 """`seriatim journal backtest`: its options, its output, and the kinds of script that it is given."""
 
 import json
+import subprocess
 import sys
 from collections.abc import Iterator
 from pathlib import Path
@@ -118,3 +119,12 @@ def test_the_plot_is_checked_before_the_run_and_written_after_it():
     assert "no directory" in error_of(*BACKTEST, EXAMPLE, "--out", "result", "--plot", "no/plot.png")
     output_of(*BACKTEST, EXAMPLE, "--out", "result", "--plot", "plot.html", "--until", "9:31 New York")
     assert "<title>Backtest of OAK from 2026-01-05 09:30" in Path("plot.html").read_text()
+
+
+def test_an_exit_handler_of_the_program_reaches_no_live_venue():
+    Path("strategy.py").write_text(f"{BUYER}\nimport atexit\natexit.register(blocking)\n")
+    command = [sys.executable, "-m", "seriatim", *BACKTEST, "strategy.py", "--", "--lots", "3"]
+    assert (
+        "from a library's thread or an exit handler"
+        in subprocess.run(command, capture_output=True, text=True, check=True).stderr
+    )
