@@ -45,7 +45,7 @@ def terms_of(order: Any) -> Row:
         **{column: name(getattr(order, column), kind) for column, kind in ENUMS.items()},
         **{column: getattr(order, column, default) for column, default in optional.items()},
         "expire_time": getattr(order, "expire_time_ns", None),
-        "post_only": getattr(order, "post_only", False),
+        "post_only": bool(getattr(order, "post_only", False) & 1),  # a rejected order may have other bits
         "self_trade_prevention": name(getattr(order, "self_trade_prevention", 0), schemas.SelfTradePrevention),
         "filled_quantity": 0,
     }

@@ -146,7 +146,7 @@ RULES: dict[str, tuple[Timed, Timed, list[tuple]]] = {
     "a reported trade fills a better bid, and the rest is reported": (
         [(1, ReportTrade(OAK.id, 40, 8, TradeKind.HIDDEN, Side.SELL))],
         [(0, buy(100, 5, 50))],
-        [(1, None, None, 3, 40), (1, 100, 2**62, 5, 50)],
+        [(1, 100, 2**62, 5, 50), (1, None, None, 3, 40)],
     ),
     "a reported trade does not break the tie of a later auction": (
         [

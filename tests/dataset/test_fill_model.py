@@ -252,15 +252,6 @@ CASES: dict[str, tuple[list[str], list[NewOrder], Fills]] = {
         [buy(1, 10, 100), buy(2, 2, 101)],
         [(1, 5, 100), (2, 2, 100)],
     ),
-    "an auction's total may follow its executions": (
-        [
-            *(*CROSSED, "2 A B 100 7 5", "2 A A 99 7 6"),
-            *auction(100, 47, ("B", 1, 40), ("B", 5, 7), ("A", 6, 7), ("A", 2, 40))[1:],
-            "5.000001 T N 100 47 0",
-        ],
-        [buy(1, 10, 100)],
-        [(1, 7, 100)],
-    ),
     "an auction triggers a stop when trading resumes": (
         [*CROSSED, *BOTH_FILLED],
         [stop(1, Side.BUY, 2, 100)],
@@ -271,7 +262,7 @@ CASES: dict[str, tuple[list[str], list[NewOrder], Fills]] = {
 
 
 def imported_case(folder: Path, case: str) -> Path:
-    records = sorted(CASES[case][0], key=lambda record: float(record.split()[0]))
+    records = sorted(CASES[case][0], key=lambda record: int(record.split()[0]))
     return imported(folder, *records, END, symbol=f"CASE{list(CASES).index(case)}")
 
 

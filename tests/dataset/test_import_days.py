@@ -394,3 +394,17 @@ def test_a_long_pause_is_a_night_only_if_no_hours_are_stated(tmp_path: Path, sta
             await client.call(NewOrder(101, 1, Side.BUY, 2, 10_100))
 
     assert backtest(tmp_path / "journal", program).rejects == ({} if states_hours else {"wrong_phase": 1})
+
+
+@pytest.mark.parametrize("delay_ns", [0, 1, 20_000])
+def test_the_total_of_a_cross_may_follow_its_executions(tmp_path: Path, delay_ns: int):
+    messages = itch_add(1, at(0), 1, "S", 9, "OAK", 110), itch_add(1, at(2), 2, "B", 9, "OAK", 100)
+    messages += (itch("C", 1, at(3), "QIQ1sI", 2, 9, 7, "N", 100),)
+    messages += (itch("Q", 1, at(3) + delay_ns, "Q8sIQ1s", 9, "OAK", 100, 7, "O"),)
+    run(tmp_path, {"20120621.itch": b"".join(messages)})
+
+    async def program() -> None:
+        async with AsyncClient() as client:
+            await client.call(NewOrder(101, 1, Side.BUY, 5, 100))
+
+    assert backtest(tmp_path / "journal", program).fills["quantity"].to_pylist() == [5]

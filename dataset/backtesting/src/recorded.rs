@@ -213,7 +213,11 @@ impl Replay<'_> {
     fn restore_priority(&mut self) {
         let (RecordedTraders { has_program, reordered, .. }, engine) = (&mut *self.traders, self.node.engine());
         let is_open = |id| engine.phase(id).is_some_and(accepts_orders);
-        let due = BTreeSet::from_iter(reordered.extract_if(.., |(id, ..)| *has_program && is_open(*id)));
+        if !*has_program {
+            return;
+        }
+        let due: BTreeSet<_>;
+        (due, *reordered) = reordered.iter().partition(|(id, ..)| is_open(*id));
         if due.is_empty() {
             return;
         }

@@ -80,7 +80,7 @@ impl Run {
     ///
     /// A side's *marginal* price is the best that has unfilled lots, or else the auction's. The displayed participants
     /// stay in their queues, as far as they were served in priority. One order, a tick ahead of the marginal price,
-    /// stands for all others. A second makes up for the lots that another trader has taken from the participants before.
+    /// stands for all others. A second makes up for any lots that another trader has taken from the participants.
     fn matched(&self) -> Vec<Step> {
         let Trade { report, session, .. } = self.trades[0];
         let (instrument, price) = (report.instrument, report.price);

@@ -272,6 +272,33 @@ impl Random {
         ConfigureSession { cancel_on, grace_ns: requested_ns }
     }
 
+    /// Returns a command that repeats another market.
+    fn report(&mut self, instrument: u32) -> Command {
+        match self.below(4) {
+            0 | 1 => Command::ReportTrade(ReportTrade {
+                instrument,
+                price: 100,
+                quantity: self.below(9) as i64,
+                aggressor: (self.below(3) as u8).into(),
+                kind: (self.below(5) as u8).into(),
+                price_offset: self.choose(&[0, -50, 51]),
+            }),
+            2 => Command::SetLastPrice(SetLastPrice {
+                instrument,
+                price: 97 + self.below(7) as i64,
+                uncross_quantity: self.choose(&[0, 1, 7, 900, -1]),
+            }),
+            _ => Command::ReportAggressor(ReportAggressor {
+                cl_ord_id: 1_000 + self.below(9),
+                price: 97 + self.below(7) as i64,
+                quantity: self.choose(&[1, 7, 900, 0]),
+                instrument,
+                side: self.choose(&[Side::Buy, Side::Sell]),
+                self_trade_prevention: self.choose(&[SelfTradePrevention::None, SelfTradePrevention::CancelNewest]),
+            }),
+        }
+    }
+
     fn control(&mut self) -> Command {
         let instrument = self.choose(&[1, 2, self.third_instrument]);
         let phase = self.choose(&[
@@ -292,27 +319,7 @@ impl Random {
                 let interval_ns = self.choose(&[0, 2_000_000_000, 7_000_000_000]);
                 Command::SchedulePhase(SchedulePhase { instrument, time_ns, interval_ns, phase })
             }
-            4 if self.below(2) == 0 => Command::ReportTrade(ReportTrade {
-                instrument,
-                price: 100,
-                quantity: self.below(9) as i64,
-                aggressor: (self.below(3) as u8).into(),
-                kind: (self.below(5) as u8).into(),
-                price_offset: self.choose(&[0, -50, 51]),
-            }),
-            4 if self.below(2) == 0 => Command::SetLastPrice(SetLastPrice {
-                instrument,
-                price: 97 + self.below(7) as i64,
-                uncross_quantity: self.choose(&[0, 1, 7, 900, -1]),
-            }),
-            4 if self.below(2) == 0 => Command::ReportAggressor(ReportAggressor {
-                cl_ord_id: 1_000 + self.below(9),
-                price: 97 + self.below(7) as i64,
-                quantity: self.choose(&[1, 7, 900, 0]),
-                instrument,
-                side: self.choose(&[Side::Buy, Side::Sell]),
-                self_trade_prevention: self.choose(&[SelfTradePrevention::None, SelfTradePrevention::CancelNewest]),
-            }),
+            4 if self.below(4) > 0 => self.report(instrument),
             4 => Command::BustTrade(BustTrade { trade_id: 1 + self.below(60) }),
             5 => Command::SetInstrumentRules(SetInstrumentRules {
                 instrument,
