@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Iterator
+from dataclasses import asdict
 from decimal import Context, Decimal
 from enum import Enum
 from pathlib import Path
@@ -20,7 +21,7 @@ EXACT = Context(prec=100)
 PRICES = {"price", "stop_price", "request_price", "trade_price", "bid_price", "ask_price"}
 ENUMS = {"side": Side, "ord_type": schemas.OrdType, "time_in_force": schemas.TimeInForce}
 REJECTS = {10: "rejected", 15: "rejected", 11: "cancel_rejected", 110: "cancel_rejected", 12: "reduce_rejected"}
-REJECTS |= {13: "replace_rejected", 111: "replace_rejected", 142: "reduce_rejected"}
+REJECTS |= {13: "replace_rejected", 111: "replace_rejected", 142: "reduce_rejected", 144: "rejected"}
 """The kind of a reject, by the template of its command."""
 
 
@@ -200,6 +201,8 @@ class ReferenceTables:
             command: Any = decode(self._body, self._replica._logic_version)
         except Exception:
             return {**reason, "cl_ord_id": 0}
+        if isinstance(command, engine.ReportAggressor):
+            command = engine.NewOrder(**asdict(command), time_in_force=engine.TimeInForce.IMMEDIATE_OR_CANCEL)
         if isinstance(command, engine.NewOrder):
             own_id = self._texts.get(11, str(command.cl_ord_id))
             terms = terms_of(command) | self._fix_fields(command)
