@@ -9,6 +9,7 @@ from seriatim._transport.read_values import MessageFields, Position, StateFields
 
 __all__ = [
     "Batch",
+    "Goal",
     "Lanes",
     "Link",
     "PacedLoad",
@@ -106,6 +107,20 @@ class Read(Generic[_T_co]):
     def close(self) -> None: ...
 
 @final
+class Goal:
+    """The condition that completes a request."""
+
+    SEND: Final[Goal]
+    EVENTS: Final[Goal]
+    RESPONSE: Final[Goal]
+    LOGON: Final[Goal]
+    BATCH_CAPACITY: Final[Goal]
+    ALL_RESPONSES: Final[Goal]
+    OUTCOME: Final[Goal]
+    READABLE: Final[Goal]
+    DELIVERY: Final[Goal]
+
+@final
 class Lanes:
     """The requests and reads that tasks await on one link. Only the thread of `loop` may use it."""
 
@@ -113,16 +128,13 @@ class Lanes:
     def loop(self) -> asyncio.AbstractEventLoop | None: ...
     @property
     def has_waits(self) -> bool: ...
-    @property
-    def steps(self) -> int:
-        """The number of times that a waiting request was checked."""
     def bind(self, event_loop: asyncio.AbstractEventLoop) -> None:
         """Serve another loop, and cancel the requests of the tasks that the earlier one will never resume."""
     def completes_at_once(self, request: Request, /) -> bool:
         """Step a request that is in no lane, unless the task must yield, wait for its turn, or `bind` first."""
     def may_continue(self, is_complete: bool) -> bool:
         """True if a request is complete, and its task need not yield to the loop yet."""
-    def join(self, request: Request, lane: tuple[str, float | None]) -> None: ...
+    def join(self, request: Request, lane: tuple[Goal, float | None]) -> None: ...
     def step(self, request: Request) -> bool:
         """Like `Request.step`, but an unsent command waits for the earlier ones."""
     def suspend(self, request: Request, future: asyncio.Future[Any]) -> None:
@@ -135,7 +147,6 @@ class Lanes:
         """Make the link's descriptor readable when something arrives or a request times out."""
     def check(self) -> None:
         """Wake the tasks that can continue, and arm the descriptor for the others."""
-    def wake_finished(self) -> None: ...
     def wake_reads(self) -> None: ...
     def wake_all(self) -> None:
         """Check every request, after the link was closed."""

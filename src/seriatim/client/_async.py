@@ -39,7 +39,7 @@ from seriatim.engine import Balance, ClientEvent, Customer, EventArray, Funds
 from seriatim.engine.event_rows import read_event
 from seriatim.errors import Disconnected, OutcomeUnknown, SessionEnded
 
-NEXT_EVENT = Lane("events", math.inf)
+NEXT_EVENT = Lane(core.Goal.EVENTS, math.inf)
 
 
 class AsyncClient(BaseClient):
@@ -108,7 +108,7 @@ class AsyncClient(BaseClient):
             self._disconnect(self._disconnects)
         request, disconnects = self._log_on(), self._disconnects
         try:
-            await self._waiters.wait(request, Lane("logon"))
+            await self._waiters.wait(request, Lane(core.Goal.LOGON))
         except BaseException:
             self._disconnect(disconnects)
             raise
@@ -119,7 +119,7 @@ class AsyncClient(BaseClient):
             self._waiters.bind_loop()
             disconnects = self._disconnects
             with finish_closing([self], lambda: self._disconnect(disconnects)):
-                await self._waiters.wait(self._session.delivered(self.config.timeout_s), Lane("delivery"))
+                await self._waiters.wait(self._session.delivered(self.config.timeout_s), Lane(core.Goal.DELIVERY))
 
     def _disconnect(self, disconnects: int) -> None:
         if disconnects != self._disconnects:
@@ -205,7 +205,7 @@ class AsyncClient(BaseClient):
     async def wait(self, timeout_s: float) -> bool:
         """See `Client.wait`."""
         request = self._session.events(EVENTS_MAX, timeout_s, False)
-        await self._waiters.wait(request, Lane("readable", timeout_s))
+        await self._waiters.wait(request, Lane(core.Goal.READABLE, timeout_s))
         return request.wait()
 
     async def events(
@@ -214,7 +214,7 @@ class AsyncClient(BaseClient):
         """See `Client.events`."""
         while True:
             request = self._session.events(EVENTS_MAX, self._timeout(timeout_s), True)
-            if (batch := await self._events(request, Lane("events", timeout_s))) is NO_EVENTS:
+            if (batch := await self._events(request, Lane(core.Goal.EVENTS, timeout_s))) is NO_EVENTS:
                 return
             yield batch
             if until is not None and until(batch):
@@ -222,12 +222,14 @@ class AsyncClient(BaseClient):
 
     async def wait_all(self) -> EventArray:
         """See `Client.wait_all`."""
-        return await self._events(self._session.all_responses(), Lane("all responses"))
+        return await self._events(self._session.all_responses(), Lane(core.Goal.ALL_RESPONSES))
 
     async def outcome(self, number: int, timeout_s: float | None = None) -> Outcome:
         """See `Client.outcome`."""
         self._waiters.bind_loop()  # before the query is sent
-        return self._outcome_of(await self._events(self._query_outcome(number, timeout_s), Lane("outcome", timeout_s)))
+        return self._outcome_of(
+            await self._events(self._query_outcome(number, timeout_s), Lane(core.Goal.OUTCOME, timeout_s))
+        )
 
     async def orders(self) -> SessionOrders:
         """See `Client.orders`. The query runs in a thread."""

@@ -11,7 +11,7 @@ from seriatim.errors import Disconnected, NoAnswer, SeriatimError
 
 MESSAGES_PER_TURN = 1_024
 """Number of messages after which a batch yields to the event loop."""
-ALL_RESPONSES, BATCH_CAPACITY = Lane("all responses"), Lane("batch capacity")
+ALL_RESPONSES, BATCH_CAPACITY = Lane(core.Goal.ALL_RESPONSES), Lane(core.Goal.BATCH_CAPACITY)
 
 
 async def publish_all_async(

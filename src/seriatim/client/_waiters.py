@@ -2,7 +2,7 @@
 
 import asyncio
 import threading
-from typing import Any, Literal, NamedTuple
+from typing import Any, NamedTuple
 
 from seriatim._core import client as core
 from seriatim.errors import ConcurrentUse
@@ -11,11 +11,11 @@ from seriatim.errors import ConcurrentUse
 class Lane(NamedTuple):
     """A kind of request. Those of one lane complete or time out in the order in which they began."""
 
-    goal: Literal["logon", "send", "batch capacity", "all responses", "outcome", "events", "readable", "delivery"]
+    goal: core.Goal
     timeout_s: float | None = None
 
 
-SEND = Lane("send")
+SEND = Lane(core.Goal.SEND)
 
 
 class Waiters:

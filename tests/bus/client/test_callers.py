@@ -9,7 +9,9 @@ from pathlib import Path
 
 import pytest
 
+from seriatim._core.client import Goal
 from seriatim.client import AsyncClient, Client, Link, administer, administer_async
+from seriatim.client._waiters import Lane
 from seriatim.config import IPC
 from seriatim.engine import CancelOrder, EventKind
 from seriatim.errors import CommandRejected, ConcurrentUse, Disconnected, OutcomeUnknown
@@ -48,16 +50,21 @@ def test_a_second_event_loop_is_refused_until_the_first_has_ended(venue: Supervi
     asyncio.run(client.close())
 
 
-def test_a_check_does_not_visit_every_waiting_task(venue: SupervisedNode):
+def test_a_check_stops_at_the_first_request_of_a_lane_that_still_waits(venue: SupervisedNode):
     async def run() -> None:
         async with AsyncClient(venue.client_config(timeout_s=TIMEOUT_S)) as client:
-            with suspended(venue):
-                calls = asyncio.gather(*(client.call(CancelOrder(number)) for number in range(1, 101)))
-                await asyncio.sleep(0)
-                steps = (lanes := client._waiters._lanes).steps
-                lanes.wake_finished()
-                assert lanes.steps == steps + 1
-            assert [events["cl_ord_id"].item() for events in await calls] == list(range(1, 101))
+            lanes, loop = client._waiters._lanes, client._waiters.bind_loop()
+            waiting, complete = (client._session.events(1, timeout_s, False) for timeout_s in (TIMEOUT_S, 0))
+            for request in waiting, complete:
+                lanes.join(request, Lane(Goal.READABLE))
+                lanes.suspend(request, woken := loop.create_future())
+            lanes.check()
+            assert not woken.done()
+            waiting.cancel()
+            lanes.leave(waiting)
+            lanes.check()
+            assert woken.done()
+            lanes.leave(complete)
 
     asyncio.run(run())
 

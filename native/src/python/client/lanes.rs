@@ -4,13 +4,13 @@ use super::Link;
 use super::read::Read;
 use super::request::Request;
 use crate::python::callback::{call_method, call_python};
+use crate::python::client::goal::Goal;
 use crate::python::client::read_values::WokenReads;
 use crate::python::gil_cell::GilCell;
 use crate::python::simulator::clock::clock_id;
 use client::reader::ReadId;
 use pyo3::exceptions::PyException;
 use pyo3::prelude::*;
-use pyo3::pybacked::PyBackedStr;
 use pyo3::sync::PyOnceLock;
 use pyo3::{PyTraverseError, PyVisit, intern};
 use std::cell::{Ref, RefMut};
@@ -24,28 +24,13 @@ const IMMEDIATE_MAX: u32 = 16;
 /// A kind of request. Those of one lane complete or time out in the order in which they began, so a check stops at the
 /// first that is not complete, however many wait.
 #[derive(Clone, Copy, PartialEq)]
-enum Lane {
-    /// Commands without a number yet. None overtakes an earlier one.
-    Send,
-    /// One reader may take all events, so the next is checked when it has.
-    Events(Option<f64>),
-    /// The index of another goal in `GOALS`, and the timeout in seconds.
-    Other(usize, Option<f64>),
+struct Lane {
+    goal: Goal,
+    timeout_s: Option<f64>,
 }
 
-const GOALS: [&str; 7] = ["response", "logon", "batch capacity", "all responses", "outcome", "readable", "delivery"];
-const RESPONSE: Lane = Lane::Other(0, None);
-
-impl Lane {
-    fn of(goal: &str, timeout_s: Option<f64>) -> Self {
-        let timeout_s = timeout_s.map(|seconds| seconds.max(0.0)); // NaN would not equal itself
-        match goal {
-            "send" => Self::Send,
-            "events" => Self::Events(timeout_s),
-            _ => Self::Other(GOALS.iter().position(|it| *it == goal).expect("the goal is listed"), timeout_s),
-        }
-    }
-}
+const SEND: Lane = Lane { goal: Goal::Send, timeout_s: None };
+const RESPONSE: Lane = Lane { goal: Goal::Response, timeout_s: None };
 
 /// A request that a task awaits.
 struct Waiter {
@@ -124,7 +109,6 @@ struct State {
     woken_reads: WokenReads,
     immediate_count: u32,
     is_check_scheduled: bool,
-    steps: u64,
 }
 
 #[inline]
@@ -167,6 +151,27 @@ impl Lanes {
         Ok(())
     }
 
+    fn wake_finished(this: &Bound<Self>) -> PyResult<()> {
+        let next = |lane, after| state(this).waiters.next(this.py(), lane, after);
+        let lanes = Vec::from_iter(state(this).waiters.lanes.iter().map(|(lane, _)| *lane));
+        for lane in lanes.into_iter().filter(|lane| *lane != SEND) {
+            let mut after = 0;
+            while let Some((ticket, request)) = next(lane, after)
+                && Self::wake(this, &request)?
+                && lane.goal != Goal::Events
+            {
+                after = ticket;
+            }
+        }
+        while let Some((_, request)) = next(SEND, 0) {
+            Self::wake(this, &request)?;
+            if state(this).waiters.lane_of(key(&request)) == Some(SEND) {
+                break;
+            }
+        }
+        Self::wake_reads(this)
+    }
+
     /// Wakes a request's task if it is complete or has failed. Returns false if the task still waits.
     fn wake(this: &Bound<Self>, request: &Bound<Request>) -> PyResult<bool> {
         let (py, key, it) = (this.py(), key(request), state(this));
@@ -182,7 +187,7 @@ impl Lanes {
             Err(error) if error.is_instance_of::<PyException>(py) => {
                 call_method(&future, intern!(py, "set_exception"), (error.into_value(py),))?;
                 let waiters = &mut state_mut(this).waiters;
-                if waiters.lane_of(key) == Some(Lane::Send) {
+                if waiters.lane_of(key) == Some(SEND) {
                     waiters.dequeue(key);
                 }
             }
@@ -218,11 +223,6 @@ impl Lanes {
         !it.waiters.lanes.is_empty() || !it.reads.is_empty()
     }
 
-    #[getter]
-    fn steps(&self, py: Python) -> u64 {
-        self.state.borrow(py).steps
-    }
-
     fn bind(this: &Bound<Self>, event_loop: Py<PyAny>) {
         let (py, mut it) = (this.py(), state_mut(this));
         (it.is_check_scheduled, it.clock) = (false, clock_id());
@@ -236,7 +236,7 @@ impl Lanes {
     #[pyo3(signature = (request, /))]
     fn completes_at_once(this: &Bound<Self>, request: &Bound<Request>) -> PyResult<bool> {
         let it = state(this);
-        if it.immediate_count >= IMMEDIATE_MAX || it.waiters.lanes.iter().any(|(lane, _)| *lane == Lane::Send) {
+        if it.immediate_count >= IMMEDIATE_MAX || it.waiters.lanes.iter().any(|(lane, _)| *lane == SEND) {
             return Ok(false);
         }
         drop(it);
@@ -258,18 +258,18 @@ impl Lanes {
         may_continue
     }
 
-    fn join(this: &Bound<Self>, request: &Bound<Request>, lane: (PyBackedStr, Option<f64>)) {
+    fn join(this: &Bound<Self>, request: &Bound<Request>, lane: (Goal, Option<f64>)) {
+        let timeout_s = lane.1.map(|seconds| seconds.max(0.0)); // NaN would not equal itself
         let waiters = &mut state_mut(this).waiters;
         let waiter = Waiter { request: request.clone().unbind(), queued: None, suspended: None };
         waiters.by_request.insert(key(request), waiter);
-        waiters.enqueue(key(request), Lane::of(&lane.0, lane.1));
+        waiters.enqueue(key(request), Lane { goal: lane.0, timeout_s });
     }
 
     fn step(this: &Bound<Self>, request: &Bound<Request>) -> PyResult<bool> {
-        let (py, key, mut it) = (this.py(), key(request), state_mut(this));
-        it.steps += 1;
-        let is_unsent = it.waiters.lane_of(key) == Some(Lane::Send);
-        if is_unsent && !it.waiters.next(py, Lane::Send, 0).is_some_and(|(_, first)| first.is(request)) {
+        let (py, key, it) = (this.py(), key(request), state(this));
+        let is_unsent = it.waiters.lane_of(key) == Some(SEND);
+        if is_unsent && !it.waiters.next(py, SEND, 0).is_some_and(|(_, first)| first.is(request)) {
             return Ok(false);
         }
         drop(it);
@@ -332,27 +332,6 @@ impl Lanes {
         Ok(())
     }
 
-    fn wake_finished(this: &Bound<Self>) -> PyResult<()> {
-        let next = |lane, after| state(this).waiters.next(this.py(), lane, after);
-        let lanes = Vec::from_iter(state(this).waiters.lanes.iter().map(|(lane, _)| *lane));
-        for lane in lanes.into_iter().filter(|lane| *lane != Lane::Send) {
-            let mut after = 0;
-            while let Some((ticket, request)) = next(lane, after)
-                && Self::wake(this, &request)?
-                && !matches!(lane, Lane::Events(_))
-            {
-                after = ticket;
-            }
-        }
-        while let Some((_, request)) = next(Lane::Send, 0) {
-            Self::wake(this, &request)?;
-            if state(this).waiters.lane_of(key(&request)) == Some(Lane::Send) {
-                break;
-            }
-        }
-        Self::wake_reads(this)
-    }
-
     fn wake_reads(this: &Bound<Self>) -> PyResult<()> {
         let (py, woken) = (this.py(), state(this).woken_reads.take());
         for id in woken {
@@ -368,7 +347,7 @@ impl Lanes {
 
     fn wake_all(this: &Bound<Self>) -> PyResult<()> {
         let (py, mut it) = (this.py(), state_mut(this));
-        while let Some((_, request)) = it.waiters.next(py, Lane::Send, 0) {
+        while let Some((_, request)) = it.waiters.next(py, SEND, 0) {
             it.waiters.dequeue(key(&request));
         }
         let ticket = |waiter: &Waiter| Some((waiter.suspended.as_ref()?.0, waiter.request.bind(py).clone()));

@@ -1,6 +1,7 @@
 //! `seriatim._core.client`: the client's state machine. Python adds only types, argument checks and asyncio.
 
 mod batch;
+pub(super) mod goal;
 mod lanes;
 pub mod link;
 mod load;
@@ -30,6 +31,8 @@ pub mod client {
     use super::acknowledged;
     #[pymodule_export]
     use super::batch::Batch;
+    #[pymodule_export]
+    use super::goal::Goal;
     #[pymodule_export]
     use super::lanes::Lanes;
     #[pymodule_export]
