@@ -33,17 +33,24 @@ def test_both_encoders_give_the_same_bytes(valid, odd, key, key_life_s, next_in)
         assert native == encode(order, key, key_life_s, next_in)
 
 
-@given(
-    fields=st.dictionaries(st.sampled_from(["orig_cl_ord_id", "order_id", "instrument", "side"]), SMALL | EDGE_VALUES),
-    key=st.none() | st.just("cancel 4711"),
+@given(orig_cl_ord_id=st.integers(1, 2**64 - 1), key=st.none() | st.just("cancel 4711"))
+def test_both_encoders_give_the_same_bytes_for_a_plain_cancel(orig_cl_ord_id, key):
+    assert encode_order(cancel := CancelOrder(orig_cl_ord_id), key, None, None) == encode(cancel, key, None, None)
+
+
+@pytest.mark.parametrize(
+    "fields",
+    [
+        {"order_id": 1},
+        {"instrument": 0},
+        {"side": Side.BUY},
+        *({"orig_cl_ord_id": odd} for odd in (None, True, 1.5, "1", np.int64(3), -1, 2**64)),
+        *({name: odd} for name in ("order_id", "side") for odd in (False, 0.0, -1, 2**64)),
+    ],
+    ids=str,
 )
-def test_both_encoders_give_the_same_bytes_for_a_cancel(fields, key):
-    if (native := encode_order(cancel := CancelOrder(**fields), key, None, None)) is not None:
-        assert native == encode(cancel, key, None, None)
-
-
-def test_a_plain_cancel_is_encoded_natively():
-    assert encode_order(CancelOrder(7), None, None, None) == encode(CancelOrder(7), None, None, None)
+def test_any_other_cancel_is_left_to_python(fields):
+    assert encode_order(CancelOrder(**{"orig_cl_ord_id": 7} | fields), None, None, None) is None
 
 
 def test_plain_extended_and_keyed_orders_are_encoded_natively():
