@@ -6,6 +6,7 @@ from collections import deque
 from collections.abc import Callable
 from concurrent.futures import Executor, Future, ProcessPoolExecutor, ThreadPoolExecutor, process, thread
 from functools import cache, partial, wraps
+from random import Random
 from typing import Any
 from weakref import WeakKeyDictionary
 
@@ -13,8 +14,8 @@ from seriatim._common.virtual import VIRTUAL
 from seriatim.errors import NoAnswer
 from seriatim.simulator.loop.isolation import refuse_method
 from seriatim.simulator.loop.scheduler import NEVER_NS
-from seriatim.simulator.loop.thread import VirtualThread
-from seriatim.simulator.loop.threads import ThreadScheduler
+from seriatim.simulator.loop.thread_scheduler import ThreadScheduler
+from seriatim.simulator.loop.virtual_thread import VirtualThread
 
 DEADLOCK = (
     "the program blocks its event loop to wait for a thread that can never continue; "
@@ -36,8 +37,8 @@ class NumberedFuture(Future[Any]):
 class Pool:
     """The workers of one executor in one run. Those of a process pool are threads too, which exchange pickles."""
 
-    def __init__(self, scheduler: ThreadScheduler, in_run: Callable[..., None], executor: Any) -> None:
-        self._scheduler, self._in_run = scheduler, in_run
+    def __init__(self, scheduler: ThreadScheduler, in_run: Callable[..., None], seeds: Random, executor: Any) -> None:
+        self._scheduler, self._in_run, self._seeds = scheduler, in_run, seeds
         self._pickles = isinstance(executor, ProcessPoolExecutor)
         self._workers_max: int = executor._max_workers
         self._name: str = getattr(executor, "_thread_name_prefix", "ProcessPoolExecutor")
@@ -61,7 +62,8 @@ class Pool:
             self._scheduler.resume(self._idle.pop())
         elif self._workers < self._workers_max:
             self._workers += 1
-            self._scheduler.start_thread(partial(self._in_run, self._work), f"{self._name}_{self._workers - 1}")
+            name, seed = f"{self._name}_{self._workers - 1}", self._seeds.getrandbits(32) if self._pickles else None
+            self._scheduler.start_thread(partial(self._in_run, self._work), name, seed)
         return future
 
     def close(self, *, cancels: bool) -> None:
@@ -105,21 +107,19 @@ class Pool:
 class Executors:
     """The pools of one loop. `in_run` calls its argument in virtual time."""
 
-    def __init__(self, scheduler: ThreadScheduler, in_run: Callable[..., None]) -> None:
+    def __init__(self, scheduler: ThreadScheduler, in_run: Callable[..., None], seeds: Random) -> None:
         _replace_methods()
-        self._scheduler, self._in_run = scheduler, in_run
+        self._scheduler, self._in_run, self._seeds = scheduler, in_run, seeds
         self._by_executor: WeakKeyDictionary[Executor, Pool] = WeakKeyDictionary()
         self._pools: list[Pool] = []
-        self.was_used = False
 
     def pool_of(self, executor: Executor) -> Pool:
         """Return an executor's pool. A new one also ends the workers of executors that the program has dropped."""
         if (pool := self._by_executor.get(executor)) is None:
             for dropped in [it for it in self._pools if it not in self._by_executor.values()]:
                 dropped.close(cancels=False)
-            pool = self._by_executor[executor] = Pool(self._scheduler, self._in_run, executor)
+            pool = self._by_executor[executor] = Pool(self._scheduler, self._in_run, self._seeds, executor)
             self._pools = [*(it for it in self._pools if not it.has_ended()), pool]
-            self.was_used = True
         return pool
 
     def shut_down(self, executor: Executor, *, waits: bool, cancels: bool) -> None:
@@ -156,7 +156,7 @@ def _initializer_of(executor: Any) -> Callable[[], object]:
     if hasattr(executor, "_create_worker_context"):  # a thread pool since Python 3.14
         create_context = executor._create_worker_context
         return lambda: create_context().initialize()
-    return bool if executor._initializer is None else partial(executor._initializer, *executor._initargs)
+    return (lambda: None) if executor._initializer is None else partial(executor._initializer, *executor._initargs)
 
 
 def mute_cancellation(future: asyncio.Future[Any]) -> None:

@@ -59,6 +59,17 @@ def refuse_other_clocks() -> None:
         raise not_simulated("run under time-machine or freezegun", "remove that: the program has the venue's clock")
 
 
+def refuse_anyio_workers() -> None:
+    """From 4.17 on, anyio keeps idle threads for all loops, so that a call may start none."""
+    if (pool := getattr(sys.modules.get("anyio._backends._asyncio"), "WorkerThreadPool", None)) is not None:
+        _refuse_workers(pool)
+
+
+@cache
+def _refuse_workers(pool: type) -> None:
+    refuse_method(pool, "submit", "use a thread of anyio", EXECUTOR)
+
+
 def refuse_method(kind: type, name: str, what: str, advice: str, *, caller: Any = None) -> None:
     """Make a method that has no audit event raise NotSimulated in virtual time; with a `caller`, only in that."""
     real = getattr(kind, name)

@@ -1,34 +1,44 @@
 """Waits for locks and queues in virtual time. Events, conditions, semaphores and futures are built on these."""
 
 import queue
+import sys
 from collections.abc import Callable
+from threading import Condition
 from typing import Any
 from weakref import WeakSet
 
 from seriatim.errors import NoAnswer
-from seriatim.simulator.loop import thread
+from seriatim.simulator.loop import virtual_thread
 from seriatim.simulator.loop.executors import DEADLOCK
-from seriatim.simulator.loop.scheduler import NEVER_NS, _after
-from seriatim.simulator.loop.threads import ThreadScheduler
+from seriatim.simulator.loop.scheduler import NEVER_NS, ns_after
+from seriatim.simulator.loop.thread_scheduler import ThreadScheduler
 
 MUTEX_S = 0.05
 """Real time for which a real thread may hold a mutex, such as that of `logging`, without changing the run."""
+REAL_WAITS_S = 10.0
+"""Real time that a run may lose in timed waits that a real thread could have ended, but did not."""
 
 
 class Locks:
-    """Its methods must be called with the real built-ins. Without virtual threads, only a real one can end a wait, so
-    that wait is real and takes no virtual time.
-    """
+    """The substitutes of `Lock`, `RLock` and `SimpleQueue`."""
 
     def __init__(self, scheduler: ThreadScheduler) -> None:
         self._scheduler = scheduler
         self._held_long: WeakSet[Any] = WeakSet()
         """The mutexes that the program holds while it waits, so that `MUTEX_S` would be wasted on them."""
-        self.expired_ns = 0
-        """The sum of the real waits that have timed out."""
+        self._real_waits_left_s = REAL_WAITS_S
 
-    def acquire(self, lock: Any, blocking: bool, timeout: float, *, is_mutex: bool) -> bool:
+    def acquire(self, lock: Any, blocking: bool = True, timeout: float = -1) -> bool:
         """Like `Lock.acquire` and `RLock.acquire`."""
+        return self._acquire(lock, blocking, timeout, is_mutex=sys._getframe(1).f_code is not Condition.wait.__code__)
+
+    def reacquire(self, lock: Any, state: object) -> None:
+        """Take an `RLock` back after the wait of its condition."""
+        self._acquire(lock, True, -1, is_mutex=True)
+        lock.release()
+        lock._acquire_restore(state)
+
+    def _acquire(self, lock: Any, blocking: bool, timeout: float, *, is_mutex: bool) -> bool:
         if not blocking or not (timeout > 0 or timeout == -1):
             return lock.acquire(blocking, timeout)
         if lock.acquire(False):
@@ -44,7 +54,7 @@ class Locks:
             None if timeout == -1 else timeout,
         )
 
-    def get(self, items: queue.SimpleQueue[Any], block: bool, timeout: float | None) -> Any:
+    def get(self, items: queue.SimpleQueue[Any], block: bool = True, timeout: float | None = None) -> Any:
         """Like `SimpleQueue.get`."""
         if not block or not items.empty() or not (timeout is None or timeout > 0):
             return items.get(block, timeout)
@@ -67,22 +77,29 @@ class Locks:
         """`take` waits in real time, and returns False after its timeout."""
         scheduler = self._scheduler
         if not scheduler.has_threads:
-            if not (has_taken := take(timeout_s)):
-                self.expired_ns += _after(0, timeout_s or 0)
-            return has_taken
-        end_ns = NEVER_NS if timeout_s is None else _after(scheduler.now_ns(), timeout_s)
+            return take(None) if timeout_s is None else self._wait_alone(take, timeout_s)
+        end_ns = NEVER_NS if timeout_s is None else ns_after(scheduler.now_ns(), timeout_s)
         while scheduler.now_ns() < end_ns:
             may_continue = scheduler.wait(is_ready, end_ns)
-            if take(thread.STALL_S if not may_continue and scheduler.has_real_threads else 0):
+            if take(virtual_thread.STALL_S if not may_continue and scheduler.has_real_threads else 0):
                 return True
             if not may_continue:
                 raise NoAnswer(DEADLOCK)
         return False
 
+    def _wait_alone(self, take: Callable[[float], bool], timeout_s: float) -> bool:
+        """Only a real thread can end this wait. If none does, the whole timeout passes in virtual time."""
+        if self._scheduler.has_real_threads:
+            if take(real_s := min(timeout_s, self._real_waits_left_s)):
+                return True
+            self._real_waits_left_s -= real_s
+        self._scheduler.block(timeout_s)
+        return take(0)
+
 
 def _is_free(lock: Any) -> bool:
     """Any thread may ask, also one that owns this `RLock`."""
-    if getattr(lock, "_is_owned", bool)() or not lock.acquire(False):
+    if (hasattr(lock, "_is_owned") and lock._is_owned()) or not lock.acquire(False):
         return False
     lock.release()
     return True

@@ -2,6 +2,7 @@
 
 import asyncio
 import signal
+import sys
 import threading
 from collections.abc import Awaitable, Callable, Coroutine, Generator
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
@@ -13,12 +14,19 @@ from typing import Any, NoReturn, TypeVar
 from seriatim._common.virtual import not_simulated
 from seriatim._core import simulator as core
 from seriatim.errors import ConfigError, NoAnswer
-from seriatim.simulator.loop.clock import VirtualClock
 from seriatim.simulator.loop.executors import Executors, mute_cancellation
-from seriatim.simulator.loop.isolation import EXECUTOR, NETWORK, PROCESS, refuse_other_clocks, switched_to
+from seriatim.simulator.loop.isolation import (
+    EXECUTOR,
+    NETWORK,
+    PROCESS,
+    refuse_anyio_workers,
+    refuse_other_clocks,
+    switched_to,
+)
 from seriatim.simulator.loop.randomness import seeded
 from seriatim.simulator.loop.scheduler import NEVER_NS, SPINS_MAX
-from seriatim.simulator.loop.threads import ThreadScheduler
+from seriatim.simulator.loop.substitutes import substitutes
+from seriatim.simulator.loop.thread_scheduler import ThreadScheduler
 from seriatim.simulator.loop.venue import Feed, VirtualVenue
 
 T = TypeVar("T")
@@ -55,12 +63,12 @@ class VirtualLoop(ThreadScheduler):
         refuse_other_clocks()
         super().__init__(host, on_alarm)
         self._random, self._connect = Random(seed), connect
-        self._venue, self._clock = VirtualVenue(self, self._random, feed), VirtualClock(self, self._random)
+        self._venue, self._clock = VirtualVenue(self, self._random, feed), substitutes(self, self._random)
         self._context, self._thread = copy_context(), threading.get_ident()
         self._outer_context = copy_context()
-        self.executors = Executors(self, self._call_in_run)
         self.seeds = Random(f"generators {seed}")
         """The source of the seeds of the program's unseeded generators."""
+        self.executors = Executors(self, self._call_in_run, self.seeds)
         self.has_refused = False
         """True once the program has been given a NotSimulated, which it may have caught."""
 
@@ -90,6 +98,7 @@ class VirtualLoop(ThreadScheduler):
             raise ConfigError("this venue already runs a program; await the coroutine there")
         self._thread, self._hangs_at_ns, self._failure = threading.get_ident(), None, None
         self._inherit_context()
+        refuse_anyio_workers()
         main = self.create_task(program, context=self._context)
         try:
             with (
@@ -207,7 +216,9 @@ class VirtualLoop(ThreadScheduler):
         if threading.get_ident() != self._thread and self.calling_thread is None:
             self.has_refused = True
             self._callback_errors.append(error := not_simulated("be called from a real thread", EXECUTOR))
-            raise error
+            if sys._getframe(1).f_code is asyncio.run_coroutine_threadsafe.__code__:
+                raise error  # or the thread would wait for ever
+            return asyncio.Handle(callback, args, self, context)  # the run fails, but the thread must outlive it
         return super().call_soon_threadsafe(callback, *args, context=context)
 
     def add_signal_handler(self, sig: Any, callback: Any, *args: Any) -> None:

@@ -16,7 +16,7 @@ NEVER_NS, UNTIMED_S_MAX = core.Scheduler.NEVER_NS, core.Scheduler.UNTIMED_S_MAX
 SPINS_MAX, SPIN_NS = core.Scheduler.SPINS_MAX, core.Scheduler.SPIN_NS
 READS_MAX = 1_000_000
 """A program that reads the same time this often is waiting for it to change."""
-_after = core.Scheduler.after
+ns_after = core.Scheduler.after
 
 
 class Scheduler(core.Scheduler, asyncio.BaseEventLoop):
@@ -47,7 +47,7 @@ class Scheduler(core.Scheduler, asyncio.BaseEventLoop):
         return (self.read_clock_ns() - self.boot_ns) / 1e9
 
     def call_at(self, when: float, callback: Any, *args: Any, context: Context | None = None) -> asyncio.TimerHandle:
-        time_ns = _after(self.boot_ns, when)
+        time_ns = ns_after(self.boot_ns, when)
         if when > self.time():  # anyio sets its timer again if rounding has made it early
             time_ns = max(time_ns, self.now_ns() + 1)
         return self.call_at_ns(time_ns, callback, *args, context=context)
@@ -65,7 +65,7 @@ class Scheduler(core.Scheduler, asyncio.BaseEventLoop):
 
     def block(self, seconds: float, blocks: int | None = None) -> None:
         """Let time pass without running a callback, at most until the log has more than `blocks`."""
-        end_ns = _after(self.now_ns(), seconds)
+        end_ns = ns_after(self.now_ns(), seconds)
         while self._poll(end_ns, blocks) < end_ns and (blocks is None or self.host.block_count() <= blocks):
             pass
 

@@ -1,9 +1,11 @@
 """`asyncio.to_thread` and the executors of `concurrent.futures` in virtual time."""
 
 import asyncio
+import inspect
 import os
 import queue
 import random
+import signal
 import threading
 import time
 from concurrent import futures
@@ -19,7 +21,8 @@ from seriatim import AsyncClient, Client
 from seriatim.engine import Filled, Instrument, NewOrder, Side
 from seriatim.errors import NoAnswer, NotSimulated
 from seriatim.simulator import SimulatedVenue
-from seriatim.simulator.loop import runner, scheduler, thread
+from seriatim.simulator.loop import locks, runner, scheduler, virtual_thread
+from tests.waiting import TIMEOUT_S
 
 pytestmark = pytest.mark.seriatim(faults=(), timing="production")
 virtual = pytest.mark.usefixtures("simulated_venue")
@@ -29,7 +32,7 @@ VARIABLE = ContextVar("variable")
 
 @pytest.fixture
 def short_stalls(monkeypatch):
-    monkeypatch.setattr(thread, "STALL_S", 0.2)
+    monkeypatch.setattr(virtual_thread, "STALL_S", 0.2)
 
 
 def run(program):
@@ -118,6 +121,14 @@ async def test_a_process_pool_exchanges_pickles():
 
 
 @virtual
+async def test_a_worker_of_a_process_pool_may_set_a_signal_handler():
+    before = signal.getsignal(signal.SIGINT)
+    with ProcessPoolExecutor(1, initializer=signal.signal, initargs=(signal.SIGINT, signal.SIG_IGN)) as pool:
+        assert pool.submit(abs, -1).result() == 1
+    assert signal.getsignal(signal.SIGINT) == before
+
+
+@virtual
 async def test_each_worker_is_initialized_once():
     def work(_):
         local.calls += nap(1)
@@ -135,13 +146,25 @@ async def test_each_worker_is_initialized_once():
 def test_an_executor_from_before_the_program_is_virtual_only_within_it(kind):
     async def program():
         with pytest.raises(NotSimulated, match="real worker"):
-            kind.submit.__wrapped__(pool, int)
+            inspect.unwrap(kind.submit)(pool, int)
         return await asyncio.get_running_loop().run_in_executor(pool, time.time) - time.time()
 
     with kind(1) as pool:
         before = pool.submit(time.time).result()
         assert run(program()) == run(program()) == 0
         assert before <= pool.submit(time.time).result() <= time.time()
+
+
+def test_the_idle_threads_of_anyio_are_refused(monkeypatch):
+    class WorkerThreadPool:
+        def submit(self): ...
+
+    async def program():
+        WorkerThreadPool().submit()
+
+    monkeypatch.setattr("anyio._backends._asyncio.WorkerThreadPool", WorkerThreadPool, raising=False)
+    with pytest.raises(NotSimulated, match="anyio"):
+        run(program())
 
 
 def test_a_pool_of_multiprocessing_is_refused():
@@ -194,6 +217,52 @@ async def test_a_thread_waits_for_a_queue(kind):
     items, elapsed = kind(), stopwatch()
     asyncio.get_running_loop().call_later(1, items.put, "item")
     assert await asyncio.to_thread(consume) == (("item", 1), 3)
+
+
+@pytest.mark.parametrize("beside", ["nothing", "a virtual thread", "a real thread"])
+def test_a_timed_wait_of_the_loop_takes_its_virtual_time(monkeypatch, beside):
+    async def program():
+        if beside == "a virtual thread":
+            asyncio.get_running_loop().run_in_executor(None, nap, 10)
+        (lock := threading.Lock()).acquire()
+        elapsed = stopwatch()
+        assert (threading.Event().wait(2), elapsed()) == (False, 2)
+        assert (lock.acquire(timeout=1), elapsed()) == (False, 3)
+        for items in queue.SimpleQueue(), queue.Queue():
+            with pytest.raises(queue.Empty):
+                items.get(timeout=1)
+        assert elapsed() == pytest.approx(5)
+
+    monkeypatch.setattr(locks, "REAL_WAITS_S", 0.01)
+    with ThreadPoolExecutor(1) as pool:
+        if beside == "a real thread":
+            pool.submit(int)
+        run(program())
+
+
+def test_a_real_thread_ends_a_timed_wait_in_no_virtual_time():
+    async def program():
+        elapsed = stopwatch()
+        asked.set()
+        return answered.wait(TIMEOUT_S), elapsed()
+
+    asked, answered = threading.Event(), threading.Event()
+    with ThreadPoolExecutor(1) as pool:
+        pool.submit(lambda: (asked.wait(TIMEOUT_S), answered.set()))
+        assert run(program()) == (True, 0)
+
+
+def test_a_call_from_a_real_thread_fails_the_run_but_not_that_thread():
+    async def program():
+        loops.put(asyncio.get_running_loop())
+        call.result()
+
+    loops = queue.Queue()
+    with ThreadPoolExecutor(1) as pool:
+        call = pool.submit(lambda: loops.get(timeout=TIMEOUT_S).call_soon_threadsafe(int))
+        with pytest.raises(NotSimulated, match="real thread"):
+            run(program())
+    assert call.exception() is None
 
 
 @virtual

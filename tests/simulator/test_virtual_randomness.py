@@ -8,8 +8,9 @@ import site
 import sys
 import tempfile
 import threading
+import time
 import uuid
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from random import random as imported_random
 
 import click
@@ -35,6 +36,7 @@ UNSEEDED = {
     "RandomState": lambda: np.random.RandomState().rand(),
     "SeedSequence": lambda: np.random.SeedSequence().entropy,
     **{kind.__name__: lambda kind=kind: kind().random_raw() for kind in BIT_GENERATORS},
+    "uuid1": uuid.uuid1,
     "uuid4": uuid.uuid4,
 }
 
@@ -67,6 +69,42 @@ def test_explicit_seeds_are_left_alone():
 
     first = random.Random(0).random()
     assert run(draw, 1) == run(draw, 2) == (first, np.random.RandomState(0).rand(), first, default_rng(0).random())
+
+
+def seed_and_draw(seed):
+    random.seed(seed)
+    np.random.seed(seed)
+    time.sleep(1)
+    return imported_random(), imported_rand()
+
+
+def draw_globals(_=None):
+    time.sleep(1)
+    return random.random(), np.random.rand()
+
+
+def test_each_worker_of_a_process_pool_has_its_own_global_generators():
+    def draw_after(work):
+        with ProcessPoolExecutor(2) as pool:
+            return list(pool.map(work, range(2))), draw_globals()
+
+    seeded = [(random.Random(seed).random(), np.random.RandomState(seed).rand()) for seed in range(2)]
+    assert run(lambda: draw_after(seed_and_draw)) == (seeded, run(draw_globals))
+    first, again, other = (run(lambda: draw_after(draw_globals), seed)[0] for seed in (1, 1, 2))
+    assert first == again != other
+    assert first[0] != first[1]
+
+
+def test_numpy_may_have_another_bit_generator():
+    usual = np.random.get_bit_generator()
+    run(lambda: np.random.set_bit_generator(np.random.PCG64(1)))
+    assert np.random.get_bit_generator() is usual
+    np.random.set_bit_generator(np.random.PCG64(1))
+    try:
+        assert run(imported_rand, 1) == run(imported_rand, 1) != run(imported_rand, 2)
+        assert np.random.rand() == np.random.RandomState(np.random.PCG64(1)).rand()
+    finally:
+        np.random.set_bit_generator(usual)
 
 
 def test_secrets_do_not_follow_the_seed():

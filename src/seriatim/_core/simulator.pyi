@@ -31,7 +31,7 @@ _Outcome: TypeAlias = tuple[int, int, list[tuple[str, int]], str | None]
 """The fields of a `RunResult`."""
 
 def set_clock(clock: object | None) -> object | None:
-    """In this thread, redirect `time.time` and its kin to the methods of a `VirtualClock`. Returns the previous one."""
+    """In this thread, redirect `time.time` and its kin to the attributes of `clock`. Returns the previous one."""
 
 def fault_names(nodes: int) -> list[str]: ...
 def count_names(nodes: int, real_clients: bool) -> list[str]: ...

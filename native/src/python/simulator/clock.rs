@@ -53,7 +53,7 @@ const fn renamed<const INDEX: usize>(owner: &'static str, name: &'static str, me
     }
 }
 
-static BUILTINS: [Builtin; 34] = [
+static BUILTINS: [Builtin; 35] = [
     builtin::<0>("time", "time"),
     builtin::<1>("time", "time_ns"),
     builtin::<2>("time", "monotonic"),
@@ -88,6 +88,7 @@ static BUILTINS: [Builtin; 34] = [
     renamed::<31>("ssl:_SSLSocket", "write", "write_tls"),
     builtin::<32>("posix", "write"),
     builtin::<33>("posix", "sendfile"),
+    builtin::<34>("_signal", "signal"),
 ];
 
 thread_local! {

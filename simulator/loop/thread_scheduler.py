@@ -6,9 +6,9 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from seriatim._core import simulator as core
-from seriatim.simulator.loop.scheduler import NEVER_NS, SPIN_NS, SPINS_MAX, _after
+from seriatim.simulator.loop.scheduler import NEVER_NS, SPIN_NS, SPINS_MAX, ns_after
 from seriatim.simulator.loop.tasks import TaskScheduler
-from seriatim.simulator.loop.thread import VirtualThread
+from seriatim.simulator.loop.virtual_thread import VirtualThread
 
 
 class Wait(NamedTuple):
@@ -34,6 +34,8 @@ class ThreadScheduler(TaskScheduler):
         self._idle_waiters: list[tuple[Callable[[], bool], asyncio.Future[None]]] = []
         self.has_threads = False
         """True while a thread runs or waits. One that has no work does not count."""
+        self.threads_differ = False
+        """True once a thread has done what a real one would do differently: wait, read a clock or act as a process."""
 
     @property
     def calling_thread(self) -> VirtualThread | None:
@@ -46,9 +48,10 @@ class ThreadScheduler(TaskScheduler):
         """True if the process has threads that are no part of this run."""
         return threading.active_count() > 1 + len(self._threads)
 
-    def start_thread(self, work: Callable[[], None], name: str) -> None:
-        """Run `work` in a new thread, up to its first wait."""
-        thread = VirtualThread(work, name)
+    def start_thread(self, work: Callable[[], None], name: str, process_seed: int | None) -> None:
+        """Run `work` in a new thread, up to its first wait. With a seed, it stands in for a process."""
+        thread = VirtualThread(work, name, process_seed)
+        self.threads_differ |= thread.is_process
         self._threads[thread.ident] = thread
         self.resume(thread)
 
@@ -97,9 +100,10 @@ class ThreadScheduler(TaskScheduler):
         """
         if (thread := self.calling_thread) is None:
             return self._run_threads_until(is_over, end_ns)
+        self.threads_differ = True
         if thread.is_abandoned:
             thread.suspend()
-        timer = self.call_at_ns(end_ns, bool)
+        timer = self.call_at_ns(end_ns, lambda: None)  # causes a turn of the loop
         self._waits[thread] = Wait(is_over, end_ns)
         try:
             thread.suspend()
@@ -125,9 +129,9 @@ class ThreadScheduler(TaskScheduler):
         if not self.has_threads:
             super().block(seconds, blocks)
             return
-        end_ns = _after(self.now_ns(), seconds)
+        end_ns = ns_after(self.now_ns(), seconds)
         while True:
-            self.wait(bool if blocks is None else self.log_grown(blocks).done, min(end_ns, NEVER_NS - 1))
+            self.wait((lambda: False) if blocks is None else self.log_grown(blocks).done, min(end_ns, NEVER_NS - 1))
             if self.now_ns() >= end_ns or (blocks is not None and self.host.block_count() > blocks):
                 return
 

@@ -5,10 +5,12 @@ import threading
 import time
 from asyncio import CancelledError
 from collections.abc import Callable
+from contextlib import nullcontext
 from traceback import walk_stack
 
 from seriatim._common.virtual import not_simulated
 from seriatim.simulator.loop.isolation import switched_to
+from seriatim.simulator.loop.randomness import ProcessGenerators
 
 STALL_S = 10.0
 """Real time without any progress after which a thread is taken to wait for the real world."""
@@ -18,9 +20,13 @@ DEBUGGERS = "bdb", "pydevd", "_pydevd"
 
 
 class VirtualThread:
-    """Runs `work` in a thread of the system, from one `suspend` to the next."""
+    """Runs `work` in a thread of the system, from one `suspend` to the next. With a `process_seed` it stands in for a
+    process, which has global generators of its own.
+    """
 
-    def __init__(self, work: Callable[[], None], name: str) -> None:
+    def __init__(self, work: Callable[[], None], name: str, process_seed: int | None) -> None:
+        self.is_process = process_seed is not None
+        self._generators = nullcontext() if process_seed is None else ProcessGenerators(process_seed)
         self.is_cancelled = False
         """Makes the next return from `suspend` raise CancelledError."""
         self.is_abandoned = self.has_ended = False
@@ -46,7 +52,7 @@ class VirtualThread:
         After any error, such as a second Ctrl-C, it is abandoned: it runs on alone, up to its next `suspend`.
         """
         try:
-            with switched_to(None, None):
+            with self._generators, switched_to(None, None):
                 self._resumed.release()
                 has_stalled = self._await_suspension()
             if has_stalled:
