@@ -13,7 +13,7 @@ import pytest
 from seriatim._transport.sandbox import port_owner
 
 HEAD = """
-import asyncio, os, socket, subprocess, sys, threading, time
+import asyncio, concurrent.futures, multiprocessing, os, queue, socket, subprocess, sys, threading, time
 import pytest
 from seriatim import AsyncClient, Client, ClientConfig
 
@@ -29,7 +29,7 @@ def use_a_thread(work=int):
 """
 
 
-def run_pytest(directory: Path, source: str) -> tuple[dict[str, str], str]:
+def run_pytest(directory: Path, source: str, *options: str) -> tuple[dict[str, str], str]:
     """Return the outcome of each test, and the output."""
     (directory / "test_it.py").write_text(HEAD + source)
     unused = "cacheprovider", "hypothesispytest", "timeout", "xdist", "xdist.looponfail"
@@ -42,10 +42,13 @@ def run_pytest(directory: Path, source: str) -> tuple[dict[str, str], str]:
         "--seriatim-shrink",
         "0",
         *(f"-pno:{name}" for name in unused),
+        *options,
     ]
     environment = {**os.environ, "PYTEST_ADDOPTS": ""}
     result = subprocess.run(command, cwd=directory, env=environment, capture_output=True, text=True, check=False)
-    return dict(re.findall(r"^test_it.py::test_(\w+)\S* ([A-Z]+)", result.stdout, re.MULTILINE)), result.stdout
+    return dict(
+        re.findall(r"^test_it.py::(?:\w+::)?test_(\w+)\S* ([A-Z]+)", result.stdout, re.MULTILINE)
+    ), result.stdout
 
 
 BESIDE_THE_VENUE = """
@@ -96,6 +99,68 @@ async def test_thread_of_a_fixture(simulated_venue, late_event):
 async def test_process(any_venue):
     assert await (await asyncio.create_subprocess_exec(sys.executable, "-V")).wait() == 0
 
+@pytest.fixture
+def child():
+    with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as process:
+        yield process
+
+async def test_process_of_a_fixture(simulated_venue, child):
+    assert not simulated_venue._timing.is_production
+
+async def test_process_with_an_environment(simulated_venue):
+    subprocess.run([sys.executable, "-V"], env={}, check=True)
+
+@pytest.mark.parametrize("orders", [{"oak": [1, 2]}])
+async def test_changed_parameter(simulated_venue, orders):
+    last = orders["oak"].pop()
+    use_a_thread()
+    assert last == 2
+
+async def test_skip_after_a_refusal(simulated_venue):
+    try:
+        socket.create_server(("127.0.0.1", 0)).close()
+    except Exception:
+        pytest.skip("no loopback")
+
+@pytest.fixture(scope="module")
+def jobs():
+    def work():
+        while job := jobs.get():
+            time.sleep(0.05)
+            job()
+    jobs = queue.Queue()
+    (thread := threading.Thread(target=work)).start()
+    yield jobs
+    jobs.put(None)
+    thread.join()
+
+async def test_thread_of_a_module(simulated_venue, jobs):
+    loop, done = asyncio.get_running_loop(), asyncio.Event()
+    jobs.put(lambda: loop.call_soon_threadsafe(done.set))
+    await asyncio.wait_for(done.wait(), 5)
+
+async def test_older_thread_of_a_module(simulated_venue, jobs):
+    await test_thread_of_a_module(simulated_venue, jobs)
+
+class TestSharedLoop:
+    @pytest.fixture(scope="class")
+    @staticmethod
+    async def worker():
+        async def work():
+            while True:
+                replies.put_nowait(await asyncio.to_thread(abs, await requests.get()))
+        requests, replies = asyncio.Queue(), asyncio.Queue()
+        task = asyncio.create_task(work())
+        yield requests, replies
+        task.cancel()
+
+    async def test_task_of_a_class(self, simulated_venue, worker):
+        worker[0].put_nowait(-1)
+        assert await asyncio.wait_for(worker[1].get(), 5) == 1
+
+    async def test_older_task_of_a_class(self, simulated_venue, worker):
+        await self.test_task_of_a_class(simulated_venue, worker)
+
 async def test_own_node(simulated_venue, node_process):
     with node_process.client() as client:
         client.publish("topic", b"")
@@ -109,6 +174,10 @@ async def test_virtual_time(simulated_venue):
 
 async def test_fails_in_virtual_time(simulated_venue):
     simulated_venue.run_async(None) if simulated_venue._timing.is_production else None
+
+async def test_fails_after_a_plain_call_in_an_executor(simulated_venue):
+    await asyncio.to_thread(int)
+    assert not simulated_venue._timing.is_production
 
 async def test_fails_with_a_program(simulated_venue):
     if simulated_venue._timing.is_production:
@@ -131,6 +200,19 @@ def test_a_test_with_threads_or_sockets_gets_the_real_loop_and_no_other_does(tmp
     names = re.findall(r"def test_(\w+)", BESIDE_THE_VENUE)
     assert outcomes == {name: "FAILED" if name.startswith("fails") else "PASSED" for name in names}, output
     assert "KeyError: 'its own error'" in output
+
+
+@pytest.mark.system
+def test_a_rerun_reports_the_failure_that_it_replaces_even_if_warnings_are_errors(tmp_path: Path):
+    source = """
+async def test_it(simulated_venue):
+    await asyncio.to_thread(time.sleep, 0.001)
+    assert not simulated_venue._timing.is_production, "too slow"
+"""
+    of_editable_install = "ignore::pytest.PytestAssertRewriteWarning"
+    outcomes, output = run_pytest(tmp_path, source, "-W", "error", "-W", of_editable_install)
+    assert outcomes == {"it": "PASSED"}, output
+    assert re.search(r"PytestWarning: .*too slow\n.*timing=.*1 passed, 1 warning", output, re.DOTALL), output
 
 
 TOWARDS_A_LIVE_VENUE = """
@@ -207,6 +289,65 @@ def test_no_test_of_a_simulated_venue_reaches_a_live_one(tmp_path: Path, node_pr
             while True:
                 with gateway.accept()[0] as connection:
                     assert connection.recv(1) == b""
+
+
+BEYOND_THE_TEST = """
+from seriatim.errors import NotSimulated
+
+def is_refused(_=None):
+    try:
+        with Client(ClientConfig(aeron_dir={aeron_dir!r})):
+            return False
+    except NotSimulated:
+        return True
+
+@pytest.fixture(scope="module")
+def pools():
+    context = multiprocessing.get_context("fork")
+    with context.Pool(1) as pool, concurrent.futures.ProcessPoolExecutor(1, context) as executor:
+        assert not executor.submit(is_refused).result()
+        yield pool, executor
+
+@pytest.mark.seriatim(timing="fast")
+async def test_older_pools(simulated_venue, pools):
+    assert pools[0].apply(is_refused) and pools[0].map(is_refused, [0]) == [True]
+    assert pools[1].submit(is_refused).result()
+
+def test_pools_afterwards(pools):
+    assert not pools[0].apply(is_refused) and not pools[1].submit(is_refused).result()
+
+GO, RESULTS = threading.Event(), queue.Queue()
+
+@pytest.mark.seriatim(timing="fast")
+async def test_leaves_a_thread(simulated_venue):
+    threading.Thread(target=lambda: (GO.wait(), use_a_thread(lambda: RESULTS.put(is_refused())))).start()
+
+def test_thread_afterwards():
+    GO.set()
+    assert RESULTS.get(timeout=60) and not is_refused()
+
+@pytest.fixture(scope="module")
+async def shared_loop():
+    yield []
+
+@pytest.mark.seriatim(timing="fast")
+async def test_leaves_a_task(simulated_venue, shared_loop):
+    async def bot():
+        await go.wait()
+        return is_refused()
+    shared_loop += (go := asyncio.Event()), asyncio.create_task(bot())
+
+async def test_task_afterwards(shared_loop):
+    shared_loop[0].set()
+    assert await shared_loop[1] and not is_refused()
+"""
+
+
+@pytest.mark.system
+def test_the_code_that_a_test_hands_to_others_reaches_no_live_venue(tmp_path: Path, node_process):
+    with node_process.client() as own:
+        outcomes, output = run_pytest(tmp_path, source := BEYOND_THE_TEST.format(aeron_dir=own.config.aeron_dir))
+    assert outcomes == dict.fromkeys(re.findall(r"def test_(\w+)", source), "PASSED"), output
 
 
 @pytest.mark.parametrize("host", ["127.0.0.1", ""])

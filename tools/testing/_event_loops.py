@@ -3,15 +3,19 @@
 A test that trades through `AsyncClient()` needs virtual time. One that runs a server or a thread beside
 `simulated_venue.client()` needs the real loop of a plugin such as pytest-asyncio. Both can have the same markers, so a
 test begins in virtual time, and is run again on the real loop if it fails after it has behaved like the second kind.
+That failure may have been real, so a warning reports it.
 """
 
 import inspect
 import os
 import threading
+import warnings
 from contextlib import ExitStack
 from typing import TYPE_CHECKING, Any
 
 import pytest
+
+from seriatim.tools.testing._fixtures import workers
 
 if TYPE_CHECKING:
     from seriatim.simulator.venue import SimulatedVenue
@@ -30,16 +34,22 @@ class LoopChoice:
         """The venue of the run in virtual time."""
         self.wants_real_loop = self.was_refused = self.is_rerun = False
         self.guard: Guard | None = None
-        self._older_threads, self._has_threads = set(threading.enumerate() if may_rerun else ()), False
+        self._older_workers, self._has_workers = workers() if may_rerun else set(), False
         self._is_guarded = False
 
-    def note_threads(self) -> None:
-        """Note whether the test's fixtures have started a thread."""
+    def note_workers(self) -> None:
+        """Note whether the test's fixtures have started a thread or a process."""
         if self.venue is not None:
-            new = {it.ident for it in threading.enumerate() if it not in self._older_threads}
-            self._has_threads = bool(new - self.venue._loop._threads.keys())
+            virtual = self.venue._loop._threads
+            new = workers() - self._older_workers
+            self._has_workers = any(not isinstance(it, threading.Thread) or it.ident not in virtual for it in new)
 
-    def note_failure(self, error: BaseException) -> None:
+    def note_skip(self, error: BaseException) -> None:
+        """A test may skip itself because virtual time has refused it something."""
+        if self.venue is not None and self.venue._loop.has_refused:
+            self.note_failure(error, has_real_fixtures=False)
+
+    def note_failure(self, error: BaseException, *, has_real_fixtures: bool) -> None:
         """Decide by the first failure in virtual time."""
         from seriatim._transport.sandbox import venue_owner  # noqa: PLC0415 - every pytest run loads this module
         from seriatim.errors import NotSimulated  # noqa: PLC0415
@@ -49,7 +59,7 @@ class LoopChoice:
             loop, configs = venue._loop, venue._loop._venue.configs
             self.was_refused = loop.has_refused or isinstance(error, NotSimulated)
             is_simulated = venue._fix or any(it is None or venue_owner(it, os.getpid()) != "test" for it in configs)
-            is_real = self.was_refused or self._has_threads or loop.executors.was_used or configs
+            is_real = self.was_refused or has_real_fixtures or self._has_workers or loop.threads_differ or configs
             self.wants_real_loop = bool(is_real and not is_simulated)
 
     def guard_until_teardown(self, item: pytest.Item) -> None:
@@ -69,6 +79,21 @@ class LoopChoice:
             self.guard.check_connections()
 
 
+def warn_of_rerun(item: pytest.Item, replaced: pytest.TestReport) -> None:
+    """Add a warning to pytest's summary. It bypasses the filters, because `-W error` must not fail the test."""
+    crash = getattr(replaced.longrepr, "reprcrash", None)
+    error = (crash.message if crash else replaced.longreprtext).partition("\n")[0]
+    warning = pytest.PytestWarning(
+        f"this test was run again on a real event loop, with fast timing, because it uses threads, sockets or "
+        f"processes and did not pass in virtual time: {error}\n"
+        f'Mark it with @pytest.mark.seriatim(timing="production") to see that failure, or with timing="fast" to run it '
+        f"on the real loop only."
+    )
+    message = warnings.WarningMessage(warning, type(warning), str(item.path), (item.location[1] or 0) + 1)
+    arguments = {"warning_message": message, "when": "runtest", "nodeid": item.nodeid, "location": None}
+    item.ihook.pytest_warning_recorded.call_historic(kwargs=arguments)
+
+
 def is_coroutine_test(item: Any) -> bool:
     """True for an `async def` test."""
     return inspect.iscoroutinefunction(getattr(item, "obj", None))
@@ -76,9 +101,9 @@ def is_coroutine_test(item: Any) -> bool:
 
 def is_on_real_loop(item: Any, *, is_virtual: bool) -> bool:
     """True for an `async def` test, also a wrapped one, unless it `is_virtual` and no real loop runs it already."""
-    function = getattr(item, "obj", bool)
-    function = inspect.unwrap(getattr(getattr(function, "hypothesis", None), "inner_test", function))
-    if not inspect.iscoroutinefunction(function):
+    function = getattr(item, "obj", None)
+    function = getattr(getattr(function, "hypothesis", None), "inner_test", function)
+    if function is None or not inspect.iscoroutinefunction(inspect.unwrap(function)):
         return False
     import asyncio  # noqa: PLC0415 - as above
 

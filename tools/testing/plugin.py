@@ -13,7 +13,8 @@ minimal failing set; `--seriatim-shrink 0` turns that off.
 
 An `async def` test with that fixture runs in virtual time, with production timing, and so do its `async def` fixtures.
 With `timing="fast"` it is left to another plugin's event loop, in real time. So is a test without a `timing` that fails
-in virtual time after it has used threads or sockets. There it can reach no venue that it has not started itself.
+in virtual time after it has used threads or sockets; it gets a warning. There a test can reach no venue that it has not
+started itself.
 
 `node_process` is a NodeProcess: a real node with `kill()`, `pause()` and `fill_disk()`. It uses only the marker's
 `durability`.
@@ -41,7 +42,9 @@ from seriatim.tools.testing._event_loops import (
     is_coroutine_test,
     is_on_real_loop,
     needs_trio,
+    warn_of_rerun,
 )
+from seriatim.tools.testing._fixtures import WideFixtures, saved_contents
 from seriatim.tools.testing._shrinking import shrink_faults
 
 if TYPE_CHECKING:
@@ -67,6 +70,8 @@ VENUE: "pytest.StashKey[SimulatedVenue]" = pytest.StashKey()
 COROUTINE = pytest.StashKey[Any]()
 """An `async def` test, before a plugin such as pytest-asyncio wraps it."""
 LOOP_CHOICE = pytest.StashKey[LoopChoice]()
+WIDE_FIXTURES = pytest.StashKey[WideFixtures]()
+"""Only in a session with a test that may be run again on the real loop."""
 FAILURE = pytest.StashKey[Failure]()
 ONLY_FAULTS = pytest.StashKey[Sequence[int]]()
 """The faults to inject when a test is rerun for shrinking."""
@@ -143,7 +148,7 @@ def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> Generator[None, object, o
     """Run an `async def` test of a simulated venue in virtual time."""
     if (test := pyfuncitem.stash.get(COROUTINE, None)) is None:
         return (yield)
-    pyfuncitem.stash[LOOP_CHOICE].note_threads()
+    pyfuncitem.stash[LOOP_CHOICE].note_workers()
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(pyfuncitem, "obj", synchronous(test, pyfuncitem.stash[VENUE]._loop))
         return (yield)
@@ -162,6 +167,36 @@ def pytest_fixture_setup(
             fixturedef, "func", synchronous(fixturedef.func, request.getfixturevalue("simulated_venue")._loop)
         )
         return (yield)
+
+
+def pytest_collection_finish(session: pytest.Session) -> None:
+    if any(map(may_need_real_loop, session.items)):
+        session.config.stash[WIDE_FIXTURES] = WideFixtures()
+
+
+@pytest.hookimpl(specname="pytest_fixture_setup", wrapper=True, tryfirst=True)
+def pytest_record_wide_fixture(
+    fixturedef: pytest.FixtureDef[Any], request: pytest.FixtureRequest
+) -> Generator[None, object, object]:
+    """Record whether a fixture that several tests share works in real time."""
+    if request.scope == "function" or WIDE_FIXTURES not in request.config.stash:
+        return (yield)
+    with request.config.stash[WIDE_FIXTURES].recorded(fixturedef, request):
+        return (yield)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_teardown(item: pytest.Item) -> Generator[None]:
+    """Prepare the run on the real loop. A fixture's tasks may still have work from the run in virtual time."""
+    try:
+        return (yield)
+    finally:
+        choice = item.stash.get(LOOP_CHOICE, None)
+        if choice and choice.may_rerun and choice.wants_real_loop and WIDE_FIXTURES in item.config.stash:
+            from seriatim.tools.testing._guard import Guard  # noqa: PLC0415 - loads the client
+
+            with Guard(is_strict=False).applied():
+                item.config.stash[WIDE_FIXTURES].end_async(item)
 
 
 @pytest.hookimpl(specname="pytest_fixture_setup", tryfirst=True)
@@ -183,8 +218,12 @@ def pytest_runtest_makereport(
     if report.failed and call.excinfo is not None and venue is not None and not venue.has_ended:
         failure = item.stash[FAILURE] = Failure(venue.seed, call.excinfo.type, venue.injected_faults, venue.timeline())
         report.sections.append(("seriatim timeline", timeline_text(failure)))
-    if report.failed and call.excinfo is not None and LOOP_CHOICE in item.stash:
-        item.stash[LOOP_CHOICE].note_failure(call.excinfo.value)
+    if call.excinfo is not None and (choice := item.stash.get(LOOP_CHOICE, None)) and choice.may_rerun:
+        if report.failed:
+            fixtures = item.config.stash.get(WIDE_FIXTURES, WideFixtures())
+            choice.note_failure(call.excinfo.value, has_real_fixtures=fixtures.work_in_real_time(item))
+        else:
+            choice.note_skip(call.excinfo.value)
     if report.failed and (module := sys.modules.get("seriatim.tools.testing.cluster_processes")):
         report.sections += [
             ("seriatim cluster logs", "\n".join(it.timeline())) for it in module.ClusterProcesses.running
@@ -210,10 +249,13 @@ def pytest_runtest_protocol(item: pytest.Item, nextitem: pytest.Item | None) -> 
     return True
 
 
+def parameters_of(item: Any) -> list[Any]:
+    return list(item.callspec.params.values()) if hasattr(item, "callspec") else []
+
+
 def may_need_real_loop(item: Any) -> bool:
     """True for an `async def` test of a simulated venue that names no timing, if another plugin could run it."""
-    parameters = item.callspec.params.values() if hasattr(item, "callspec") else ()
-    names = *getattr(item, "fixturenames", ()), *(it for it in parameters if isinstance(it, str))
+    names = *getattr(item, "fixturenames", ()), *(it for it in parameters_of(item) if isinstance(it, str))
     if "simulated_venue" not in names or not is_coroutine_test(item) or needs_trio(item):
         return False
     return has_real_loop(item) and not any("timing" in marker.kwargs for marker in item.iter_markers("seriatim"))
@@ -222,6 +264,7 @@ def may_need_real_loop(item: Any) -> bool:
 def run_on_either_loop(item: pytest.Item, nextitem: pytest.Item | None) -> list[pytest.TestReport]:
     """Run a test in virtual time, and again on the real loop if it needs that. Returns the reports that count."""
     choice = item.stash[LOOP_CHOICE] = LoopChoice(may_rerun=True)
+    restore_parameters = saved_contents(parameters_of(item))
     virtual = runtestprotocol(item, log=False, nextitem=nextitem)
     choice.venue, choice.may_rerun = None, False
     if not choice.wants_real_loop:
@@ -230,17 +273,20 @@ def run_on_either_loop(item: pytest.Item, nextitem: pytest.Item | None) -> list[
     for key in COROUTINE, FAILURE:
         if key in item.stash:
             del item.stash[key]
+    restore_parameters()
     item._report_sections.clear()
     item.add_report_section("setup", "seriatim", "on a real event loop, because it uses threads, sockets or processes")
     real = runtestprotocol(item, log=False, nextitem=nextitem)
     strays, errors = choice.guard.strays if choice.guard else [], [it.longreprtext for it in real if it.failed]
+    replaced = next(it for it in virtual if not it.passed)
     if not strays and (choice.was_refused or not errors):
+        warn_of_rerun(item, replaced)
         return real
     choice.is_rerun = False
     if failure is not None:
         item.stash[FAILURE] = failure
     text = f"it was kept from {strays[0]}, which may be a live venue" if strays else errors[0]
-    next(it for it in virtual if it.failed).sections.append(("seriatim on a real event loop", text))
+    replaced.sections.append(("seriatim on a real event loop", text))
     return virtual
 
 

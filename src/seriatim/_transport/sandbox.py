@@ -7,11 +7,14 @@ threads and child processes follow the same rule.
 import os
 import socket
 import sys
-from collections.abc import Iterator
+import threading
+from collections.abc import Callable, Iterator
 from contextlib import suppress
+from contextvars import ContextVar
 from ipaddress import IPv4Address, IPv6Address, ip_address
 from pathlib import Path
-from typing import Literal, NamedTuple
+from typing import Any, Literal, NamedTuple
+from weakref import WeakSet
 
 from seriatim.aeron import AeronError, Channel, is_driver_active
 from seriatim.aeron.logs import CncFile
@@ -23,6 +26,10 @@ STRAY_EVENT = "seriatim.sandbox.stray"
 """The audit event of an attempt to reach a venue that is not the test's."""
 NO_DRIVER_EVENT = "seriatim.sandbox.no_driver"
 """That of a client which waits for a media driver, whoever may start it."""
+TEST_THREADS: WeakSet[threading.Thread] = WeakSet()
+"""The threads that such tests have started. The rule holds for them after their test."""
+IN_TEST_TASK = ContextVar("IN_TEST_TASK", default=False)
+"""The same for their tasks, on an event loop that several tests share."""
 ESTABLISHED, LISTENING = "01", "0A"
 """States of a TCP socket in /proc/net."""
 
@@ -44,12 +51,28 @@ class Socket(NamedTuple):
 
 def refuse_live_venue(config: ClientConfig, *, connects: bool = False) -> None:
     """Within such a test, raise NotSimulated if these settings lead to a venue that the test has not started."""
-    if (test := os.environ.get(VARIABLE, "")).isdecimal():
+    if (test := os.environ.get(VARIABLE, str(os.getpid()) if was_started_by_test() else "")).isdecimal():
         owner = venue_owner(config, int(test))
         if owner == "venue":
             raise stray(f"the venue of {config.aeron_dir} and {', '.join(config.ingress_channels)}")
         if owner == "nobody" and connects:
             sys.audit(NO_DRIVER_EVENT, config.aeron_dir)
+
+
+def was_started_by_test() -> bool:
+    """True in one of the threads and tasks of such a test."""
+    return IN_TEST_TASK.get() or (bool(TEST_THREADS) and threading.current_thread() in TEST_THREADS)
+
+
+def call_for_test(test: int, function: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
+    """Apply the rule to one call in the worker of a process pool, which may be older than the test."""
+    if os.getpid() == test or VARIABLE in os.environ:
+        return function(*args, **kwargs)
+    os.environ[VARIABLE] = str(test)
+    try:
+        return function(*args, **kwargs)
+    finally:
+        os.environ.pop(VARIABLE, None)
 
 
 def stray(what: str) -> NotSimulated:
