@@ -89,7 +89,7 @@ class Locks:
 
     def _wait_alone(self, take: Callable[[float], bool], timeout_s: float) -> bool:
         """Only a real thread can end this wait. If none does, the whole timeout passes in virtual time."""
-        if self._scheduler.has_real_threads:
+        if self._real_waits_left_s > 0 and self._scheduler.has_foreign_threads:
             if take(real_s := min(timeout_s, self._real_waits_left_s)):
                 return True
             self._real_waits_left_s -= real_s

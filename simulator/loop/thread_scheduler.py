@@ -48,6 +48,15 @@ class ThreadScheduler(TaskScheduler):
         """True if the process has threads that are no part of this run."""
         return threading.active_count() > 1 + len(self._threads)
 
+    @property
+    def has_foreign_threads(self) -> bool:
+        """True if a real thread may end a wait of the program. A backtest's journal and progress bar never do."""
+        return any(
+            it.ident not in self._threads and it.name != "journal-prepare" and type(it).__module__ != "rich.live"
+            for it in threading.enumerate()
+            if it is not threading.current_thread()
+        )
+
     def start_thread(self, work: Callable[[], None], name: str, process_seed: int | None) -> None:
         """Run `work` in a new thread, up to its first wait. With a seed, it stands in for a process."""
         thread = VirtualThread(work, name, process_seed)

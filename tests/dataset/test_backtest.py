@@ -7,6 +7,7 @@ import os
 import resource
 import subprocess
 import sys
+import threading
 import time
 from collections.abc import Callable, Iterable, Iterator
 from decimal import Decimal
@@ -435,6 +436,18 @@ def test_the_end_interrupts_a_blocking_call(tmp_path: Path, wait: Callable[[Clie
 
     backtest(record(tmp_path, []), program)
     assert seen == [11.000_000_001]
+
+
+def test_a_timed_wait_does_not_wait_for_the_threads_of_the_backtest(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    async def program() -> None:
+        loop: Any = asyncio.get_running_loop()
+        seen.append((loop.has_foreign_threads, threading.Event().wait(3), now_s()))
+
+    seen, journal, all_threads = [], record(tmp_path, []), threading.enumerate
+    older = all_threads()
+    monkeypatch.setattr(threading, "enumerate", lambda: [it for it in all_threads() if it not in older])
+    backtest(journal, program)
+    assert seen == [(False, False, 3)]
 
 
 def test_sessions_and_timers_work_across_a_gap_of_weeks(tmp_path: Path):
