@@ -18,7 +18,7 @@ from seriatim.dataset.journal import Journal, open_journal
 from seriatim.dataset.times import SECOND_NS
 from seriatim.errors import ConfigError
 from seriatim.tools.bench import peers
-from seriatim.tools.bench.backtest.book_events import book_events, order_rows
+from seriatim.tools.bench.backtest.book_events import EVENT, order_rows, recorded_events
 from seriatim.tools.bench.backtest.differences import compare
 from seriatim.tools.bench.backtest.quoter import Plan, requote
 from seriatim.tools.bench.machine import machine
@@ -43,8 +43,8 @@ def plan_for(journal: Journal, lots: int) -> Plan:
 def measure(journal: Journal, plan: Plan, runs: int, folder: Path, packages: Path | None) -> dict[str, Any]:
     """Run the backtest `runs` times, each time followed by the peer if it is installed in `packages`."""
     (terms,) = journal.at().instruments
-    recorded = np.array(list(book_events(order_rows(journal, terms)))) if packages else []
-    np.save(events := folder / "events.npy", recorded)
+    recorded = recorded_events(journal, terms) if packages else []
+    np.save(events := folder / "events.npy", np.array(recorded, EVENT))
     peer_command = [sys.executable, "-P", str(PEER_SCRIPT), str(packages), str(events), json.dumps(plan._asdict())]
     latency_s, out = plan.latency_ns / SECOND_NS, folder / "result"
     run = partial(backtest, journal, out=out, order_latency_s=latency_s, market_data_latency_s=latency_s)
@@ -68,7 +68,7 @@ def measure(journal: Journal, plan: Plan, runs: int, folder: Path, packages: Pat
     if packages:
         own = np.array(seconds.pop("seriatim"))
         report["own_time_over"] = {key: round(float(np.median(own / each)), 2) for key, each in seconds.items()}
-        report |= compare(plan, order_rows(journal, terms), list(order_rows(open_journal(out), terms)), quotes)
+        report |= compare(plan, recorded, list(order_rows(open_journal(out), terms)), quotes)
     return {**report, "machine": machine()}
 
 
@@ -82,7 +82,7 @@ def command(*, recording: Path, lots: int, runs: int, with_peer: bool, folder: P
     """Backtest a strategy that joins the best bid and ask every 100 ms, with latencies of 1 ms.
 
     JOURNAL is imported market data of one instrument. With --peer, hftbacktest runs the same strategy on the same
-    orders, with its level-3 queue model, and each quote whose outcome differs is counted under its cause.
+    orders and hidden trades, with its level-3 queue model. Each quote whose outcome differs is counted under its cause.
 
     \b
     Examples:

@@ -14,6 +14,9 @@ np: Any = import_module("numpy")
 numba: Any = import_module("numba")
 hft: Any = import_module("hftbacktest")
 
+ADD, MODIFY, DELETE, FILL, HIDDEN = range(5)
+"""The values of `book_events.Action`."""
+
 
 @numba.njit
 def requote(venue: Any, start_ns: int, interval_ns: int, rounds: int, lots: float) -> Any:
@@ -39,20 +42,30 @@ def requote(venue: Any, start_ns: int, interval_ns: int, rounds: int, lots: floa
     return quotes
 
 
-def read_events(path: str, latency_ns: int) -> Any:
-    """Convert the rows of `book_events`."""
-    times_ns, actions, is_buy, ids, prices, lots = np.load(path).T
+def read_events(path: str, latency_ns: int) -> tuple[Any, float]:
+    """Convert the events of `book_events`, and return them with the peer's tick size.
+
+    Its level-3 model ignores trades, and knows only the fills of orders in its book. So a hidden trade becomes an order
+    that is added, filled and cancelled at once, unseen by the strategy. If it is between two prices, it is halfway.
+    """
+    rows = np.load(path)
+    is_hidden = rows["action"] == HIDDEN
+    step = np.gcd.reduce(rows["price"][~is_hidden].astype(np.int64))  # it searches for best prices tick by tick
+    rows["price"] = (np.floor(rows["price"] / step) + np.ceil(rows["price"] / step)) * step / 2
+    rows = np.repeat(rows, np.where(is_hidden, 3, 1))
+    is_hidden = rows["action"] == HIDDEN
+    rows["action"][is_hidden] = np.resize([ADD, FILL, DELETE], is_hidden.sum())
     kinds = np.array([hft.ADD_ORDER_EVENT, hft.MODIFY_ORDER_EVENT, hft.CANCEL_ORDER_EVENT, hft.FILL_EVENT])
-    events = np.zeros(len(ids), hft.types.event_dtype)
-    events["ev"] = kinds[actions] | np.where(is_buy, hft.BUY_EVENT, hft.SELL_EVENT) | hft.EXCH_EVENT | hft.LOCAL_EVENT
-    events["exch_ts"], events["local_ts"] = times_ns, times_ns + latency_ns
-    events["order_id"], events["px"], events["qty"] = ids, prices, lots
-    return events
+    events = np.zeros(len(rows), hft.types.event_dtype)
+    sides = np.where(rows["is_buy"], hft.BUY_EVENT, hft.SELL_EVENT)
+    events["ev"] = kinds[rows["action"]] | sides | hft.EXCH_EVENT | np.where(is_hidden, 0, hft.LOCAL_EVENT)
+    events["exch_ts"], events["local_ts"] = rows["time_ns"], rows["time_ns"] + latency_ns
+    events["order_id"], events["px"], events["qty"] = rows["order_id"], rows["price"], rows["lots"]
+    return events, step / 2
 
 
-def run(events: Any, plan: dict[str, int]) -> tuple[float, Any]:
+def run(events: Any, tick: float, plan: dict[str, int]) -> tuple[float, Any]:
     """Return the duration and the quotes of a backtest."""
-    tick = float(np.gcd.reduce(events["px"].astype(np.int64)))  # it searches for best prices tick by tick
     start_s = time.perf_counter()
     asset = hft.BacktestAsset().data([events]).linear_asset(1.0).tick_size(tick).lot_size(1.0)
     asset.constant_order_latency(plan["latency_ns"], plan["latency_ns"])
@@ -66,8 +79,8 @@ def run(events: Any, plan: dict[str, int]) -> tuple[float, Any]:
 
 def main() -> None:
     plan = json.loads(sys.argv[3])
-    events = read_events(sys.argv[2], plan["latency_ns"])
-    (with_jit_s, _), (compiled_s, quotes) = run(events, plan), run(events, plan)
+    events, tick = read_events(sys.argv[2], plan["latency_ns"])
+    (with_jit_s, _), (compiled_s, quotes) = run(events, tick, plan), run(events, tick, plan)
     print(json.dumps({"with_jit_s": with_jit_s, "compiled_s": compiled_s, "quotes": quotes.tolist()}))
 
 
