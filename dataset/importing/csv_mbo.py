@@ -18,9 +18,11 @@ from seriatim.dataset.importing.mbo import (
     PRICE_DECIMALS,
     SNAPSHOT,
     UNDEFINED_PRICE,
+    Book,
     MboFeed,
     mbo_type,
 )
+from seriatim.dataset.importing.rolls import is_continuous
 
 REQUIRED = ("ts_event", "action", "side", "price", "size", "order_id")
 INTEGERS = ("publisher_id", "instrument_id", "size", "flags")
@@ -53,6 +55,15 @@ class CsvMboFeed(MboFeed):
 
     def symbol_of(self, instrument_id: int, day: int) -> str:
         return self._names.get((instrument_id, day)) or str(instrument_id)
+
+    def book_of(self, instrument_id: int, publisher: int, day: int) -> Book:
+        book = super().book_of(instrument_id, publisher, day)
+        if self._has("instrument_id") or not is_continuous(book.symbol):
+            return book
+        warning = f"without the column instrument_id, all contracts of {book.symbol} are one instrument"
+        if warning not in self.warnings:
+            self.warnings.append(warning)
+        return book._replace(contract=0)
 
     def records(self) -> Iterator[tuple[np.ndarray, np.ndarray]]:
         for block, records in self.blocks(mbo_type(), INTEGERS):

@@ -105,7 +105,7 @@ class DbnFeed(MboFeed):
 
     def _define(self, definition: Any) -> None:
         if 0 < (tick := definition.min_price_increment) < UNDEFINED_PRICE:
-            book = self.symbol_of(definition.instrument_id, definition.ts_recv // DAY_NS), definition.publisher_id
+            book = self.book_of(definition.instrument_id, definition.publisher_id, definition.ts_recv // DAY_NS)
             self.defined_ticks[book] = math.gcd(self.defined_ticks.get(book, 0), tick)
 
     def _split(self, data: bytes, decoder: Any) -> Generator[tuple[np.ndarray, np.ndarray], None, bytes]:

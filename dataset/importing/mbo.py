@@ -1,16 +1,20 @@
 """Databento's market by order (MBO) records as a feed, whatever their encoding."""
 
 from abc import abstractmethod
+from collections import defaultdict
 from collections.abc import Callable, Generator, Iterator, Mapping
 from decimal import Decimal
 from pathlib import Path
+from typing import NamedTuple
 
 import numpy as np
 
 from seriatim.dataset.coverage import Coverage, Extent
 from seriatim.dataset.importing.feed import Feed, ImportOptions
+from seriatim.dataset.importing.rolls import Rolls, is_continuous
 from seriatim.dataset.importing.rows import ABSENT, BUY, MARKET_ROW, SELL, Action, Crossing, Finding
 from seriatim.dataset.importing.ticks import PriceGrid, set_prices
+from seriatim.engine import Instrument
 from seriatim.errors import ConfigError
 
 MBO_FIELDS = {
@@ -42,10 +46,17 @@ ACTIONS[list(b"ACMRTF")] = Action.ADD, Action.REDUCE, Action.MODIFY, Action.CLEA
 ACTIONS[[HALT, PRE_OPEN, OPEN, CLOSE]] = Action.HALT, Action.PRE_OPEN, Action.OPEN, Action.CLOSE
 SIDES[list(b"BA")] = BUY, SELL
 
-Book = tuple[str, int]
-"""A symbol and a publisher. A dataset can have several venues, each with a book of its own."""
 Batch = tuple[np.ndarray, np.ndarray, np.ndarray]
 """Records, their message numbers, and their instrument ids, which are 0 for unwanted books."""
+
+
+class Book(NamedTuple):
+    """An instrument in the files. A dataset can have several venues, each with a book of its own."""
+
+    symbol: str
+    publisher: int
+    contract: int
+    """The instrument id of a continuous symbol. It is 0 for any other, whose id may change from day to day."""
 
 
 def mbo_type(record_bytes: int = MBO_BYTES) -> np.dtype:
@@ -78,6 +89,11 @@ class MboFeed(Feed):
     def symbol_of(self, instrument_id: int, day: int) -> str:
         """The symbol of an instrument id in the records just yielded. `day` counts days since 1970."""
 
+    def book_of(self, instrument_id: int, publisher: int, day: int) -> Book:
+        """The book of an instrument id in the records just yielded."""
+        symbol = self.symbol_of(instrument_id, day)
+        return Book(symbol, publisher, instrument_id if is_continuous(symbol) else 0)
+
     @property
     def has_several_files(self) -> bool:
         return super().has_several_files or self.merge is not None
@@ -99,18 +115,27 @@ class MboFeed(Feed):
             for records, _ in self.records():
                 self._measure(records, grids)
                 yield np.zeros(0, MARKET_ROW)
-        self.check_symbols({symbol for symbol, _ in grids})
+        self.check_symbols({book.symbol for book in grids})
         ids, ticks = {}, [1]
         for book, grid in grids.items():
-            if not self.options.symbol or book[0] in self.options.symbol:
+            if not self.options.symbol or book.symbol in self.options.symbol:
                 tick_size = self._tick_size(book, grid)
-                ids[book] = self.add_instrument(book[0], tick_size)
+                ids[book] = self.add_instrument(book.symbol, tick_size)
                 ticks.append(int(tick_size.scaleb(PRICE_DECIMALS)))
         if all(self._is_whole.get(book, True) for book in ids):
             self.coverage = Coverage(Extent.WHOLE)
-        batches = self._numbered_records(ids)
+        batches, rolls = self._numbered_records(ids), self._rolls(ids)
         for records, numbers, instruments in self.merge(batches, ids) if self.merge else batches:
-            yield self._rows(records, numbers, instruments, np.array(ticks)[instruments])
+            rows = self._rows(records, numbers, instruments, np.array(ticks)[instruments])
+            for each in rolls:
+                rows = each.insert(rows)
+            yield rows
+
+    def _rolls(self, ids: Mapping[Book, int]) -> list[Rolls]:
+        contracts = defaultdict[tuple[str, int], list[Instrument]](list)
+        for book, instrument in ids.items():
+            contracts[book.symbol, book.publisher].append(self.instruments[instrument - 1])
+        return [Rolls(symbol, each, self.notes) for (symbol, _), each in contracts.items() if len(each) > 1]
 
     def _numbered_records(self, ids: Mapping[Book, int]) -> Iterator[Batch]:
         for path in self.each_file():
@@ -139,17 +164,17 @@ class MboFeed(Feed):
                 add(found[index], price)
 
     def books(self, records: np.ndarray) -> tuple[list[Book], np.ndarray]:
-        """The distinct books, and each record's index into them. Instrument ids may change from day to day."""
+        """The distinct books, and each record's index into them."""
         days = np.minimum(records["ts_recv"] // DAY_NS, 0xFFFF)
         keys = days << 48 | records["publisher_id"].astype(np.uint64) << 32 | records["instrument_id"]
         distinct, indices = np.unique(keys, return_inverse=True)
-        return [(self.symbol_of(key & 0xFFFFFFFF, key >> 48), key >> 32 & 0xFFFF) for key in distinct.tolist()], indices
+        return [self.book_of(key & 0xFFFFFFFF, key >> 32 & 0xFFFF, key >> 48) for key in distinct.tolist()], indices
 
     def _tick_size(self, book: Book, grid: PriceGrid) -> Decimal:
         if (given := self.options.tick_size) and (grid.step % given or given.scaleb(PRICE_DECIMALS) % 1):
-            problem = f"does not fit {book[0]}, whose prices are multiples of {grid.step:f}"
+            problem = f"does not fit {book.symbol}, whose prices are multiples of {grid.step:f}"
             raise ConfigError(f"--tick-size {given} {problem}")
-        return self.choose_tick_size(book[0], grid, self.defined_ticks.get(book, 0))
+        return self.choose_tick_size(book.symbol, grid, self.defined_ticks.get(book, 0))
 
     def _rows(self, records: np.ndarray, numbers: np.ndarray, instruments: np.ndarray, ticks: np.ndarray) -> np.ndarray:
         flags, price = records["flags"], records["price"]

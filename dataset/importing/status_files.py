@@ -104,10 +104,17 @@ class StatusFiles:
 
 
 def _instrument(book: Book, ids: Mapping[Book, int]) -> int:
-    """The instrument of a status record's book, or 0. A CSV file without `publisher_id` has the publisher 0."""
-    if book[1]:
-        return ids.get(book) or ids.get((book[0], 0), 0)
-    return next((instrument for (symbol, _), instrument in ids.items() if symbol == book[0]), 0)
+    """The instrument of a status record's book, or 0. A CSV file may lack the publisher or the contract, which is 0."""
+    if book in ids:
+        return ids[book]
+    fits = [
+        each
+        for each in ids
+        if each.symbol == book.symbol and all(a == b or 0 in (a, b) for a, b in zip(each[1:], book[1:], strict=True))
+    ]
+    if len({each.contract for each in fits}) > 1:
+        raise ConfigError(f"{book.symbol} has several contracts, so its status records need the column instrument_id")
+    return ids[fits[0]] if fits else 0
 
 
 def _positions(records: np.ndarray, statuses: np.ndarray) -> np.ndarray:

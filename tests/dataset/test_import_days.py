@@ -5,6 +5,7 @@ import io
 import json
 import time
 import tracemalloc
+from collections.abc import Callable
 from datetime import date, timedelta
 from pathlib import Path
 from typing import Any
@@ -284,6 +285,32 @@ def test_a_databento_book_carries_on_through_the_next_files_snapshot(tmp_path: P
     report = run(tmp_path, {"second": MBO + b"".join(second), "first": MBO + record(0, "A B 1 10000 5")})
     assert story(tmp_path) == [(0, "new_order 1"), (DAY_S, "new_order 2")]
     assert [(each["symbol"], each["tick_size"]) for each in report["instruments"]] == [("OAK", "0.01")]
+
+
+@pytest.mark.parametrize("encode", [bytes, transcoded])
+def test_each_contract_of_a_continuous_symbol_is_an_instrument(tmp_path: Path, encode: Callable[[bytes], bytes]):
+    ids = {"ES.v.0": IDS["OAK"], "ELM": IDS["ELM"]}
+    files: Files = {
+        str(day): encode(
+            dbn_metadata(ids)
+            + record(day * DAY_S, f"A B {day + 1} {100 + day} 1")
+            + record(day * DAY_S + 1, f"A B {day + 5} 100 1", "ELM")
+        )
+        for day in range(3)
+    }
+    files["status"] = encode(dbn_metadata(ids, schema=dbn.Schema.STATUS) + status(DAY_S + 5, "PRE_OPEN", "NY"))
+    report = run(tmp_path, files)
+    assert [each["symbol"] for each in report["instruments"]] == ["ES.v.0", "ELM", "ES.v.0~3"]
+    first = [(0, "new_order 1"), (DAY_S, "halt"), (2 * DAY_S, "continuous"), (2 * DAY_S, "new_order 3")]
+    assert story(tmp_path, "ES.v.0") == first
+    assert story(tmp_path, "ES.v.0~3") == [(DAY_S, "new_order 2"), (DAY_S + 5, "pre_open"), (2 * DAY_S, "halt")]
+    assert sum("ES.v.0 rolls to another contract" in note for note in report["notes"]) == 2
+    assert report["messages"] == report["applied"] == 7
+
+
+def test_a_continuous_symbol_without_ids_has_a_warning(tmp_path: Path):
+    text = f"ts_event,action,side,price,size,order_id,symbol\n{at(0)},A,B,99.5,1,1,ES.c.0\n"
+    assert "all contracts of ES.c.0 are one instrument" in run(tmp_path, {"mbo": text})["warnings"][0]
 
 
 def csv_file(*seconds: int, symbol: str = "OAK") -> str:
