@@ -132,18 +132,19 @@ def _open_feed(paths: list[Path], options: ImportOptions) -> tuple[Feed, dict[Pa
     """A feed of the files of orders, and the reader of each status file."""
     check_distinct(paths)
     paths, member = without_book_files(paths), FEEDS[options.format or "csv"].member
+    if not paths:
+        raise ConfigError("there is no file to import")
     statuses = {path: reader for path in paths if (reader := status_reader(path, member))}
     if not (orders := [path for path in paths if path not in statuses]):
-        problem = f"{paths[0]} has status records, without orders" if paths else "there is no file to import"
-        raise ConfigError(problem + ": request the schema mbo, and pass both files" * bool(paths))
-    for path in orders if options.format not in ("itch", "dbn") else ():
-        check_not_levels(path, options.column)
+        raise ConfigError(f"{paths[0]} has status records, without orders: request the schema mbo, and pass both files")
+    doubts = [] if options.format in ("itch", "dbn") else [check_not_levels(path, options.column) for path in orders]
     formats = {options.format or ("csv" if options.column else detect_format(path)): path for path in orders}
     (name, path), *others = formats.items()
     for other, other_path in others:
         raise ConfigError(f"{path} has the format {name}, but {other_path} has {other}: pass files of one format")
     feed = FEEDS[name](path, options)
     feed.paths = orders
+    feed.warnings += filter(None, doubts)
     if statuses and not isinstance(feed, MboFeed):
         raise ConfigError(f"{next(iter(statuses))} has Databento's status records, but {path} has the format {name}")
     return feed, statuses

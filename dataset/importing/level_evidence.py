@@ -46,6 +46,14 @@ class Row(NamedTuple):
         return self.symbol, self.side, self.price
 
 
+class Verdict(NamedTuple):
+    """The evidence that a file holds price levels."""
+
+    text: str
+    is_guess: bool = True
+    """True if the user may overrule it by naming the column of ids."""
+
+
 @dataclass(slots=True)
 class _Counts:
     """The number of rows with each trait."""
@@ -153,26 +161,29 @@ class LevelEvidence:
             counts.in_rank += agreement > 0
             counts.out_of_rank += agreement < 0
 
-    def verdict(self) -> str | None:
+    def verdict(self) -> Verdict | None:
         """The evidence that the rows are price levels, or None if there is too little."""
         counts = self._counts
         if not counts.rows:
             return None
         if self._ids_are_indices():
-            return "its ids number the levels of each side"
+            return Verdict("its ids number the levels of each side")
         if self._has_queues():
             return None
         if DOMINANCE * counts.followed <= counts.changed_by_price and self._is_changed_by_price():
-            return "its rows change and remove prices" + ", under ids that no order has" * self._has_ids
+            ids = ", under ids that no order has" if self._has_ids else ""
+            return Verdict(f"its rows change and remove prices{ids}", is_guess=self._names_orders)
         if self._has_ids and not counts.moved and self._ids_stand_for_prices():
-            return "its ids stand for prices"
-        return None if counts.queued else self._hints()
+            return Verdict("its ids stand for prices")
+        if counts.queued:
+            return None
+        if self.channel:
+            return Verdict(f"its rows are from the feed {self.channel!r}", is_guess=False)
+        return Verdict(hint) if (hint := self._hints()) else None
 
     def _hints(self) -> str | None:
         """The weaker evidence, which counts only if no two ids ever share a price."""
         counts = self._counts
-        if self.channel:
-            return f"its rows are from the feed {self.channel!r}"
         if self._names_orders:
             return None
         if self.word and (self.word != "partial" or (self._first and self._first.kind == "snapshot")):
@@ -216,10 +227,15 @@ class LevelEvidence:
             if bids and asks
         )
 
+    def _act_as_levels(self) -> bool:
+        """True if ids often return or grow. Those of a grid of orders may follow its prices too, but do not grow."""
+        counts = self._counts
+        return counts.revived + counts.increases > self._needed and (counts.increases > 0 or not counts.actions)
+
     def _ids_stand_for_prices(self) -> bool:
         """True if each id contains its price, returns whenever that price does, or is a linear function of it."""
         counts, rows = self._counts, self._by_id.values()
-        if len({(row.symbol, row.price) for row in rows}) < 3:
+        if len({(row.symbol, row.price) for row in rows}) < 3 or (self._names_orders and not self._act_as_levels()):
             return False
         is_one_to_one = len({row.level for row in rows}) == len(rows)
         if is_one_to_one and (counts.revived > self._needed or (counts.followed and all(map(_has_price_in_id, rows)))):

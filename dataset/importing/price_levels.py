@@ -4,6 +4,7 @@ A level's row has the total quantity at a price. As an order it would give queue
 """
 
 import re
+import shlex
 from collections.abc import Generator, Mapping
 from contextlib import closing, suppress
 from itertools import islice
@@ -13,7 +14,7 @@ from seriatim.dataset.importing.csv_columns import COLUMN_NAMES
 from seriatim.dataset.importing.csv_reader import CsvTable, Header, find_header, first_lines, name_key
 from seriatim.dataset.importing.csv_values import MISSING, Numbers
 from seriatim.dataset.importing.csv_words import EVENTS, SIDES
-from seriatim.dataset.importing.level_evidence import LevelEvidence, Row
+from seriatim.dataset.importing.level_evidence import LevelEvidence, Row, Verdict
 from seriatim.dataset.importing.numeric_text import cells_of
 from seriatim.errors import ConfigError
 
@@ -50,18 +51,27 @@ def holds_levels(path: Path, evidence: str, advice: str = "") -> ConfigError:
     return ConfigError(f"{path} holds price levels, not orders ({evidence}): {advice}")
 
 
-def check_not_levels(path: Path, chosen: Mapping[str, str]) -> None:
-    """Raise ConfigError if a text file holds price levels. `chosen` has the values of `--column`."""
+def check_not_levels(path: Path, chosen: Mapping[str, str]) -> str | None:
+    """Raise ConfigError if a text file holds price levels. `chosen` has the values of `--column`.
+
+    Returns a warning if its `id` overrules a guess.
+    """
     lines = first_lines(path)
     if "\0" in "".join(lines):
-        return
+        return None
     header = find_header(lines, NAMES, chosen)
     if not {"id", "side", "price", "quantity"} <= header.columns.keys() and (evidence := _by_layout(lines)):
         raise holds_levels(path, evidence)
     is_narrow = {"price", "quantity"} <= header.columns.keys() and not header.columns.keys() & ORDER_FIELDS
-    if is_narrow and (evidence := _by_rows(path, header, chosen)):
-        advice = "" if "id" in header.columns else "import market-by-order (L3) data, or add --column id=NAME if it is"
-        raise holds_levels(path, evidence, advice)
+    if not is_narrow or not (verdict := _by_rows(path, header, chosen)):
+        return None
+    name = header.name_of("id")
+    if name and not verdict.is_guess:
+        raise holds_levels(path, verdict.text)
+    if name and "id" in chosen:
+        return f"{path.name} is read as orders, but may hold price levels ({verdict.text})"
+    option = shlex.quote(f"id={name or 'NAME'}")
+    raise holds_levels(path, verdict.text, f"import market-by-order (L3) data, or add --column {option} if it is")
 
 
 def _by_layout(lines: list[str]) -> str | None:
@@ -82,7 +92,7 @@ def _by_layout(lines: list[str]) -> str | None:
     return None
 
 
-def _by_rows(path: Path, header: Header, chosen: Mapping[str, str]) -> str | None:
+def _by_rows(path: Path, header: Header, chosen: Mapping[str, str]) -> Verdict | None:
     id_name = name_key(header.name_of("id"))
     columns = (name for name in header.names if LEVEL_COLUMN.fullmatch(name_key(name)))
     evidence = LevelEvidence(

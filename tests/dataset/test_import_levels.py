@@ -120,6 +120,15 @@ def test_naming_a_column_as_the_id_does_not_make_orders(tmp_path: Path):
     assert NAMED in refusal(tmp_path, text, "--format", "csv", "--column", "id=last_update_id", "--column", "action=")
 
 
+@pytest.mark.parametrize("layout", ["sequence number as order id", "bitmex", "price as id", "level index"])
+def test_a_guess_is_overruled_by_the_option_that_its_error_names(tmp_path: Path, layout: str):
+    header, cells = LAYOUTS[layout]
+    text = "".join(",".join(map(str, row)) + "\n" for row in [[header], *map(cells, changes(1, 200))])
+    option = f"id={header.partition(',')[0]}"
+    assert f"--column {option} " in refusal(tmp_path, text)
+    assert "may hold price levels" in Imported(tmp_path, text, "--column", option).report["warnings"][0]
+
+
 def test_databentos_levels_are_named_in_each_encoding(tmp_path: Path):
     fields = {"publisher_id": 1, "instrument_id": 100, "ts_event": OPEN_NS, "ts_recv": OPEN_NS, "price": 1, "size": 1}
     record = bytes(dbn.MBP1Msg(action=dbn.Action.ADD, side=dbn.Side.BID, depth=0, **fields))
@@ -142,6 +151,9 @@ def test_databentos_levels_are_named_in_each_encoding(tmp_path: Path):
         f"id,{NARROW} 7,1,add,buy,99,5 7,1,delete,buy,99,5 8,2,add,buy,99,5 8,2,delete,buy,99,5",
         f"id,{NARROW} 8,1,add,buy,99,1 9,1,add,buy,98,1 3,2,delete,buy,99,1 4,3,delete,buy,98,1",
         f"id,{NARROW},best_bid,best_ask,level 1,1,add,buy,99,5,98,101,1 1,2,update,buy,99,4,99,101,1",
+        f"order_id,{NARROW} 500100,1,add,buy,100,5 500110,2,add,buy,99,5 500120,3,add,buy,98,5",
+        f"order_id,{NARROW} b-99,1,add,buy,99,5 b-98,1,add,buy,98,5 b-97,1,add,buy,97,5"
+        + " b-97,2,cancel,buy,97,5 b-97,2,add,buy,97,5" * 9,
     ],
 )
 def test_orders_that_resemble_levels_are_imported(tmp_path: Path, lines: str):
