@@ -79,7 +79,7 @@ class CsvMboFeed(MboFeed):
     def blocks(self, layout: np.dtype, integers: tuple[str, ...]) -> Iterator[tuple[CellBlock, np.ndarray]]:
         """Yield each block with its records, which have their times, instruments and `integers` so far."""
         self.messages, order = 0, TimeOrder()
-        for block in self._table.blocks(self.on_open):
+        for block in self._table.blocks(self.files.on_open):
             block.check_complete()
             records = np.zeros(len(block.lines), layout)
             for field in self._table.header.columns.keys() & integers:

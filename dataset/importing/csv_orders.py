@@ -125,9 +125,9 @@ class CsvFeed(Feed):
         yield from self._find_instruments()
         held = np.zeros(0, MARKET_ROW)
         for _ in self.each_file():
-            for block in self._table.blocks(self.on_open):
+            for block in self._table.blocks(self.files.on_open):
                 self.messages += len(block.lines)
-                rows = np.concatenate((held, self.numbered(self._rows(block))))
+                rows = np.concatenate((held, self.files.numbered(self._rows(block))))
                 _mark_untraded(rows)
                 is_held = np.zeros(len(rows), bool)
                 is_held[np.flatnonzero(rows["action"])[-1:]] = True  # the next block's first row may delete its order
@@ -143,7 +143,7 @@ class CsvFeed(Feed):
         """Infer each symbol's tick and lot size. Yields empty batches, so that progress is reported."""
         extents: dict[str, _Extent] = {}
         has_symbols = "symbol" in self._table.header.columns
-        for block in (block for _ in self.each_file() for block in self._table.blocks(self.on_open)):
+        for block in (block for _ in self.each_file() for block in self._table.blocks(self.files.on_open)):
             symbols = block.parse("symbol", str)
             for symbol in dict.fromkeys(symbols):
                 if not (has_symbols and self.options.symbol) or symbol in self.options.symbol:
@@ -168,7 +168,7 @@ class CsvFeed(Feed):
         self._add_instruments(extents, name)
         self.tape = as_rows(trades, dict(zip(extents, self.instruments, strict=True)))
         if self.options.trades:
-            self.tape["message"] += np.uint64(self.first_number(self.options.trades))
+            self.tape["message"] += np.uint64(self.files.first_number(self.options.trades))
         self.tape_quantity = sum((trade.quantity for trade in trades), Decimal(0))
 
     def _common_symbol(self) -> str:
@@ -269,7 +269,7 @@ class CsvFeed(Feed):
         rows["action"][is_execution & lacks_id & lacks_maker] = Action.HIDDEN_TRADE
         needs_id = lacks_id & (is_add | (rows["action"] == Action.REJECT))
         rows["order"][needs_id] = rows["message"][needs_id] + np.uint64(
-            GENERATED_ID_BASE + self.paths.index(self.path) * MESSAGES_PER_FILE
+            GENERATED_ID_BASE + self.files.paths.index(self.path) * MESSAGES_PER_FILE
         )
 
     def _read_prices(self, block: CellBlock, rows: np.ndarray, meanings: list[Meaning], is_add: np.ndarray) -> None:
@@ -380,7 +380,7 @@ class CsvFeed(Feed):
     def _add_notes(self) -> None:
         for name in ("date", "zone"):
             if getattr(self.options, name) and name not in self.times.missing_parts:
-                raise ConfigError(f"the times in {self.title} have their own {name}: omit --{name}")
+                raise ConfigError(f"the times in {self.files} have their own {name}: omit --{name}")
         if "zone" in self.times.missing_parts and self.options.zone is None:
             self.notes.append("times without a zone were read as UTC; --zone names another")
         if self.times.has_seconds_of_day:

@@ -61,7 +61,7 @@ class DbnFeed(MboFeed):
 
     def records(self) -> Iterator[tuple[np.ndarray, np.ndarray]]:
         self.messages = self.skipped["level_records"] = 0
-        with open_binary(self.path, wanted=self.member, on_open=self.on_open) as file:
+        with open_binary(self.path, wanted=self.member, on_open=self.files.on_open) as file:
             decoder, data = self._read_metadata(file), b""
             while more := file.read(READ_BYTES):
                 data = yield from self._split(data + more, decoder)

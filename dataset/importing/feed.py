@@ -10,14 +10,15 @@ from datetime import date, datetime, time, tzinfo
 from decimal import Decimal
 from functools import cached_property
 from pathlib import Path
-from typing import BinaryIO, ClassVar
+from typing import ClassVar
 from unicodedata import normalize
 
 import numpy as np
 
 from seriatim._common.text_files import open_binary
 from seriatim.dataset.coverage import Coverage, Extent
-from seriatim.dataset.importing.rows import MARKET_ROW, MESSAGES_PER_FILE, Crossing
+from seriatim.dataset.importing.input_files import InputFiles
+from seriatim.dataset.importing.rows import MARKET_ROW, Crossing
 from seriatim.dataset.importing.ticks import PriceGrid
 from seriatim.dataset.times import SECOND_NS
 from seriatim.engine import Instrument
@@ -69,12 +70,7 @@ class Feed(ABC):
             if getattr(options, name) and name not in ("format", "symbol", *self.supported):
                 raise ConfigError(f"--{name.replace('_', '-')} does not apply to {path}, whose format is {self.name}")
         self.options = options
-        self.path = path
-        """The file that is being read."""
-        self.paths = [path]
-        """The files to read, in time order."""
-        self._first_numbers: dict[Path, int] = {}
-        self._numbered: list[Path] = []
+        self.files = InputFiles(path)
         self.instruments: list[Instrument] = []
         """The instruments of the rows read so far. Their ids count from 1."""
         self.messages = 0
@@ -91,8 +87,6 @@ class Feed(ABC):
         """The trades of `--trades`, and their quantity before rounding."""
         self._symbols: set[str] = set()
         self._spellings: dict[str, str] = {}
-        self._file: BinaryIO | None = None
-        self._file_bytes = self._read_bytes = 0
 
     @abstractmethod
     def batches(self) -> Generator[np.ndarray]:
@@ -102,10 +96,15 @@ class Feed(ABC):
     def times_ns(self) -> Iterator[np.ndarray]:
         """Read the file's times, by which it is ordered among others, as int64 arrays."""
 
+    @property
+    def path(self) -> Path:
+        """The file that is being read."""
+        return self.files.current
+
     def each_file(self) -> Iterator[Path]:
         """Select each file in turn. `messages` and `skipped` count the current file, and afterwards all files."""
         messages, skipped = 0, Counter[str]()
-        for path in self.paths:
+        for path in self.files.paths:
             self.select(path)
             self.messages = 0
             self.skipped.clear()
@@ -118,56 +117,19 @@ class Feed(ABC):
 
     def select(self, path: Path) -> None:
         """Make a file the current one."""
-        self.path = path
+        self.files.current = path
         with suppress(AttributeError):
             del self.file_names
 
     @property
     def has_several_files(self) -> bool:
         """True if a message's number alone does not identify it."""
-        return len(self.paths) > 1
-
-    @property
-    def title(self) -> str:
-        """The files, as the subject of an error."""
-        return f"{self.paths[0]} to {self.paths[-1]}" if len(self.paths) > 1 else str(self.paths[0])
-
-    def first_number(self, path: Path) -> int:
-        """The number to add to those of a file's messages, so that `locate` finds the file."""
-        if path not in self._first_numbers:
-            self._first_numbers[path] = len(self._numbered) * MESSAGES_PER_FILE
-            self._numbered.append(path)
-        return self._first_numbers[path]
-
-    def numbered(self, rows: np.ndarray) -> np.ndarray:
-        """Mark rows as those of the current file, in place."""
-        rows["message"] += np.uint64(self.first_number(self.path))
-        return rows
-
-    def locate(self, message: int) -> tuple[Path, int]:
-        """The file of a row, and the number of its message or line there."""
-        index, number = divmod(int(message), MESSAGES_PER_FILE)
-        return self._numbered[index], number
+        return len(self.files.paths) > 1
 
     def new_notes(self, notes: Iterable[str]) -> list[str]:
         """The notes on the current file that have not been added yet, with the file's name if there are several."""
         prefix = f"{self.path.name}: " * self.has_several_files
         return [prefix + note for note in notes if prefix + note not in self.notes]
-
-    def on_open(self, file: BinaryIO) -> None:
-        """Note the start of a pass over the current file."""
-        self._read_bytes += self._file_bytes
-        self._file, self._file_bytes = file, self.path.stat().st_size
-
-    @cached_property
-    def _total_bytes(self) -> int:
-        return max(sum(path.stat().st_size for path in self.paths), 1)
-
-    @property
-    def progress(self) -> float:
-        """The fraction of all passes that has been read."""
-        offset = self._file_bytes if self._file is None or self._file.closed else self._file.tell()
-        return min((self._read_bytes + offset) / self._total_bytes / self.passes, 1)
 
     def add_instrument(self, name: str, tick_size: Decimal, lot_size: Decimal = Decimal(1)) -> int:
         """Add an instrument and return its id. A name that is not a valid symbol, or is in use, is adapted."""
@@ -209,7 +171,7 @@ class Feed(ABC):
     def check_symbols(self, found: set[str]) -> None:
         """Raise ConfigError unless the files have every symbol given with `--symbol`."""
         if missing := [symbol for symbol in self.options.symbol if symbol not in found]:
-            raise ConfigError(f"{self.title} has no symbol {', '.join(missing)}: check its spelling and case")
+            raise ConfigError(f"{self.files} has no symbol {', '.join(missing)}: check its spelling and case")
 
     def day(self) -> date:
         """The date to use for times without a date: `--date`, or else the date in the file's name."""

@@ -118,7 +118,7 @@ def import_file(
         run = _Import(feed, journal, ImportReport(feed, on_finding))
         for rows in batches:
             run.apply(rows)
-            on_progress(done + (1 - done) * feed.progress)
+            on_progress(done + (1 - done) * feed.files.progress(feed.passes))
         result = run.finish()
     return {
         "journal": str(folder),
@@ -143,7 +143,7 @@ def _open_feed(paths: list[Path], options: ImportOptions) -> tuple[Feed, dict[Pa
     for other, other_path in others:
         raise ConfigError(f"{path} has the format {name}, but {other_path} has {other}: pass files of one format")
     feed = FEEDS[name](path, options)
-    feed.paths = orders
+    feed.files.paths = orders
     feed.warnings += filter(None, doubts)
     if statuses and not isinstance(feed, MboFeed):
         raise ConfigError(f"{next(iter(statuses))} has Databento's status records, but {path} has the format {name}")
@@ -152,7 +152,7 @@ def _open_feed(paths: list[Path], options: ImportOptions) -> tuple[Feed, dict[Pa
 
 def _order_files(feed: Feed, statuses: dict[Path, type[MboFeed]], on_progress: Callable[[float], None]) -> None:
     """Read the times of all files, and give the feed those that have messages, in time order."""
-    readers: dict[Path, type[Feed]] = dict.fromkeys(feed.paths, type(feed)) | statuses
+    readers: dict[Path, type[Feed]] = dict.fromkeys(feed.files.paths, type(feed)) | statuses
     spans = []
     for count, (path, reader) in enumerate(readers.items(), 1):
         if span := span_of(reader(path, ImportOptions() if path in statuses else feed.options)):
@@ -162,7 +162,7 @@ def _order_files(feed: Feed, statuses: dict[Path, type[MboFeed]], on_progress: C
         on_progress(count / len(readers))
     if not (orders := in_time_order(span for span in spans if span.path not in statuses)):
         return
-    feed.paths = [span.path for span in orders]
+    feed.files.paths = [span.path for span in orders]
     if ordered := {span.path: statuses[span.path] for span in in_time_order(s for s in spans if s.path in statuses)}:
         assert isinstance(feed, MboFeed)
         feed.merge = StatusFiles(feed, ordered, orders[0].first_ns, orders[-1].last_ns).merge
@@ -172,7 +172,7 @@ def _order_files(feed: Feed, statuses: dict[Path, type[MboFeed]], on_progress: C
 def _check_times(feed: Feed, rows: np.ndarray) -> None:
     is_invalid = (rows["time_ns"] <= 0) | (rows["time_ns"] > time.time_ns() + AHEAD_MAX_NS)
     for row in rows[is_invalid][:1]:
-        time_ns, (path, message) = int(row["time_ns"]), feed.locate(row["message"])
+        time_ns, (path, message) = int(row["time_ns"]), feed.files.locate(row["message"])
         problem = f"is in the future, at {format_time(time_ns)}" if time_ns > 0 else "has no valid time"
         raise ConfigError(f"{path}: message {message:,} {problem}; check the date and the zone")
 
@@ -240,7 +240,7 @@ class _Import:
             causes = "".join(
                 "; {count:,} are {description}".format(**each) for each in self._report.left_out().values()
             )
-            raise ConfigError(f"{feed.title} has no orders among its {feed.messages:,} messages{causes}")
+            raise ConfigError(f"{feed.files} has no orders among its {feed.messages:,} messages{causes}")
         self._importer.finish()
         if count := self._importer.trades_out_of_hours:
             feed.warnings.append(

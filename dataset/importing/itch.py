@@ -65,7 +65,7 @@ class ItchFeed(StockFeed):
                     names.add(name := stock.decode().rstrip())
                     ids.append(self.instrument_of(name))
                 rows["instrument"] = np.array(ids, np.uint32)[rows["instrument"]]
-                yield self.numbered(self.in_ticks(rows))
+                yield self.files.numbered(self.in_ticks(rows))
         self.check_symbols(names)
         self.add_tick_notes()
 
@@ -82,7 +82,7 @@ class ItchFeed(StockFeed):
     def _rows(self, decoder: ItchDecoder) -> Iterator[np.ndarray]:
         """Decode the current file. The decoder may have read earlier parts of its day."""
         messages, unwanted = decoder.messages, decoder.unwanted
-        with open_binary(self.path, wanted=self.member, on_open=self.on_open) as file:
+        with open_binary(self.path, wanted=self.member, on_open=self.files.on_open) as file:
             data = file.read(READ_BYTES)
             while True:
                 try:

@@ -63,14 +63,14 @@ class LobsterFeed(StockFeed):
 
     def _file_batches(self, instrument: int, book: BookFile | None) -> Generator[np.ndarray]:
         if book is None:
-            yield from (self.numbered(self.in_ticks(rows)) for rows in self._messages(instrument))
+            yield from (self.files.numbered(self.in_ticks(rows)) for rows in self._messages(instrument))
             self.notes += self.new_notes([WITHOUT_BOOK_FILE])
             return
         for rows, depth in book.pair(self._messages(instrument)):
             if self.options.order_book:  # it has had no pass of its own
                 self.coverage = Coverage(Extent.LEVELS, book.levels)
             self.depth = self._depth_in_ticks(depth, rows["message"])
-            yield self.numbered(self.in_ticks(rows))
+            yield self.files.numbered(self.in_ticks(rows))
         if not self.has_several_files:
             self.notes.append(f"the book follows {book.path.name}, to level {book.levels}")
         self.notes += self.new_notes(book.notes)
@@ -108,7 +108,7 @@ class LobsterFeed(StockFeed):
 
     def _messages(self, instrument: int) -> Generator[np.ndarray]:
         self.messages = 0
-        for numbers, lines in read_messages(self.path, self.on_open):
+        for numbers, lines in read_messages(self.path, self.files.on_open):
             rows = np.zeros(len(numbers), MARKET_ROW)
             # Only the fields of types 1 to 4 are validated.
             time, kind, order, size, price, direction = np.nan_to_num(numbers).clip(-1, 2**62).T

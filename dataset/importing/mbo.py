@@ -142,7 +142,7 @@ class MboFeed(Feed):
             for records, numbers in self.records():
                 books, indices = self.books(records)
                 instruments = np.array([ids.get(book, 0) for book in books], np.uint32)[indices]
-                yield records, numbers + self.first_number(path), instruments
+                yield records, numbers + self.files.first_number(path), instruments
 
     def _measure(self, records: np.ndarray, grids: dict[Book, PriceGrid]) -> None:
         """Add the records' prices to the grids of their books, and note how each book begins."""
@@ -182,7 +182,7 @@ class MboFeed(Feed):
         rows["message"], rows["instrument"], rows["order"] = numbers, instruments, records["order_id"]
         rows["action"], rows["side"] = ACTIONS[records["action"]], SIDES[records["side"]]
         if (is_unknown := (rows["action"] == 0) & (records["action"] != NO_ACTION)).any():
-            (path, number), action = self.locate(numbers[is_unknown][0]), chr(records["action"][is_unknown][0])
+            (path, number), action = self.files.locate(numbers[is_unknown][0]), chr(records["action"][is_unknown][0])
             raise ConfigError(f"{path}: record {number:,} has the unknown action {action!a}")
         # The `ts_event` of a snapshot's order is that of its last change, which may be days ago.
         event_ns = records["ts_event"].astype(np.int64)

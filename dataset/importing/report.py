@@ -101,7 +101,7 @@ class ImportReport:
     def _describe(self, row: np.void) -> dict[str, Any]:
         terms = self._feed.instruments[row["instrument"] - 1] if row["instrument"] else None
         price, quantity = int(row["price"]) + Decimal(int(row["price_offset"])) / OFFSETS_PER_TICK, int(row["quantity"])
-        path, message = self._feed.locate(row["message"])
+        path, message = self._feed.files.locate(row["message"])
         return {
             **({"file": str(path)} if self._feed.has_several_files else {}),
             "message": message or None,

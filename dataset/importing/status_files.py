@@ -50,7 +50,7 @@ class StatusFiles:
         with closing(self._within_margins(self._entries(ids))) as chunks:
             if (waiting := next(chunks, None)) is None:
                 raise ConfigError(
-                    f"{next(iter(self._readers))} has no status for the instruments and days of {self._feed.title}: "
+                    f"{next(iter(self._readers))} has no status for the instruments and days of {self._feed.files}: "
                     "request both schemas for the same symbols and days, and as CSV with map_symbols"
                 )
             for records, numbers, instruments in batches:
@@ -77,7 +77,7 @@ class StatusFiles:
             for records, numbers in source.records():
                 books, indices = source.books(records)
                 entries = np.zeros(len(records), ENTRY)
-                entries["record"], entries["number"] = records, numbers + self._feed.first_number(path)
+                entries["record"], entries["number"] = records, numbers + self._feed.files.first_number(path)
                 entries["instrument"] = np.array([_instrument(book, ids) for book in books])[indices]
                 self._skipped["other_symbols"] += int(np.count_nonzero(entries["instrument"] == 0))
                 yield entries[(entries["instrument"] != 0) & (records["action"] != NO_ACTION)]

@@ -47,7 +47,7 @@ class StockFeed(Feed):
         """The row that ends the day of the rows so far, if there are any, just after the last of them."""
         rows = np.zeros(int(self._last_ns > 0), MARKET_ROW)
         rows["action"], rows["time_ns"] = Action.NIGHT, self._last_ns + 1
-        return self.numbered(rows)
+        return self.files.numbered(rows)
 
     def new_york_midnight_ns(self) -> int:
         """The midnight from which the timestamps count."""
