@@ -20,10 +20,11 @@ from typing import SupportsIndex, TypeAlias
 from seriatim.errors import InvalidMoment
 
 SECOND_NS = 1_000_000_000
+DAY_NS = 86_400 * SECOND_NS
 TIME_NS_MIN = 10**17
 """An integer this large is a time in nanoseconds (March 1973 or later); no log has that many commands."""
 TIME_NS_MAX = 2**63 - 1
-NEARBY_NS = 366 * 86_400 * SECOND_NS
+NEARBY_NS = 366 * DAY_NS
 """An out-of-range seq is reported as a likely timestamp if that time is within this distance of the journal."""
 OFFSET_MAX = timedelta(hours=14)
 EXAMPLES = "a seq such as 4711, or a time such as 10:15, '10:15 New York' or 2012-06-21T14:15:00Z"

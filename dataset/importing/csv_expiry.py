@@ -5,10 +5,9 @@ from heapq import heapify, heappop, heappush
 import numpy as np
 
 from seriatim.dataset.importing.rows import ADDS, MARKET_ROW, Action, OrderKey
-from seriatim.dataset.times import SECOND_NS
+from seriatim.dataset.times import DAY_NS, SECOND_NS
 from seriatim.schemas import TimeInForce
 
-DAY_NS = 86_400 * SECOND_NS
 NIGHT_NS = 8 * 3_600 * SECOND_NS
 """A pause of this length ends a trading day. A file does not state its market's hours, which may span midnight."""
 

@@ -14,15 +14,15 @@ from seriatim.dataset.importing.csv_values import Numbers, Times, order_id
 from seriatim.dataset.importing.feed import ImportOptions
 from seriatim.dataset.importing.mbo import (
     BAD_RECEIVE_TIME,
-    DAY_NS,
+    MBO_RECORD,
     PRICE_DECIMALS,
     SNAPSHOT,
     UNDEFINED_PRICE,
     Book,
     MboFeed,
-    mbo_type,
 )
 from seriatim.dataset.importing.rolls import is_continuous
+from seriatim.dataset.times import DAY_NS
 
 REQUIRED = ("ts_event", "action", "side", "price", "size", "order_id")
 INTEGERS = ("publisher_id", "instrument_id", "size", "flags")
@@ -66,7 +66,7 @@ class CsvMboFeed(MboFeed):
         return book._replace(contract=0)
 
     def records(self) -> Iterator[tuple[np.ndarray, np.ndarray]]:
-        for block, records in self.blocks(mbo_type(), INTEGERS):
+        for block, records in self.blocks(MBO_RECORD, INTEGERS):
             records["order_id"] = block.parse("order_id", order_id)
             records["action"] = block.parse("action", lambda cell: _letter(cell, "ACMRTFN"))
             records["side"] = block.parse("side", lambda cell: _letter(cell, "ABN"))

@@ -6,7 +6,7 @@ import numpy as np
 
 from seriatim.dataset.importing.csv_mbo import CsvMboFeed
 from seriatim.dataset.importing.csv_reader import find_header, name_key
-from seriatim.dataset.importing.status import NO, UNKNOWN, YES, as_mbo, status_type
+from seriatim.dataset.importing.status import NO, STATUS_RECORD, UNKNOWN, YES, as_mbo
 
 REQUIRED = ("ts_event", "action", "is_trading")
 INTEGERS = ("publisher_id", "instrument_id", "action", "reason")
@@ -26,7 +26,7 @@ class CsvStatusFeed(CsvMboFeed):
     column_names, required = COLUMN_NAMES, REQUIRED
 
     def records(self) -> Iterator[tuple[np.ndarray, np.ndarray]]:
-        for block, statuses in self.blocks(status_type(), INTEGERS):
+        for block, statuses in self.blocks(STATUS_RECORD, INTEGERS):
             for field in ("is_trading", "is_quoting"):
                 statuses[field] = block.parse(field, _state)
             yield as_mbo(statuses), np.array(block.lines)

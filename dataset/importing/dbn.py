@@ -17,9 +17,10 @@ import numpy as np
 from seriatim._common.extras import optional_extra
 from seriatim._common.text_files import open_binary
 from seriatim.dataset.importing.feed import ImportOptions
-from seriatim.dataset.importing.mbo import DAY_NS, MBO_BYTES, UNDEFINED_PRICE, MboFeed, mbo_type
+from seriatim.dataset.importing.mbo import MBO_BYTES, MBO_FIELDS, UNDEFINED_PRICE, MboFeed, record_type
 from seriatim.dataset.importing.price_levels import holds_levels
-from seriatim.dataset.importing.status import STATUS_BYTES, as_mbo, status_type
+from seriatim.dataset.importing.status import STATUS_BYTES, STATUS_FIELDS, as_mbo
+from seriatim.dataset.times import DAY_NS
 from seriatim.errors import ConfigError
 
 PRELUDE_BYTES = 8
@@ -121,7 +122,7 @@ class DbnFeed(MboFeed):
             if offset + length > len(data):
                 break
             if rtype in (MBO, STATUS):
-                layout = mbo_type(length) if rtype == MBO else status_type(length)
+                layout = record_type(MBO_FIELDS if rtype == MBO else STATUS_FIELDS, length)
                 records = np.frombuffer(data, layout, (len(data) - offset) // length, offset)
                 is_other = (records["length"] != data[offset]) | (records["rtype"] != rtype)
                 count = int(is_other.argmax()) or len(records)

@@ -14,6 +14,7 @@ from seriatim.dataset.importing.feed import Feed, ImportOptions
 from seriatim.dataset.importing.rolls import Rolls, is_continuous
 from seriatim.dataset.importing.rows import ABSENT, BUY, MARKET_ROW, SELL, Action, Crossing, Finding
 from seriatim.dataset.importing.ticks import PriceGrid, set_prices
+from seriatim.dataset.times import DAY_NS
 from seriatim.engine import Instrument
 from seriatim.errors import ConfigError
 
@@ -36,7 +37,6 @@ MBO_BYTES = 56
 PRICE_DECIMALS = 9
 UNDEFINED_PRICE = 2**63 - 1
 TOP_OF_BOOK, SNAPSHOT, PRICE_LEVEL, BAD_RECEIVE_TIME, MAYBE_BAD_BOOK = 1 << 6, 1 << 5, 1 << 4, 1 << 3, 1 << 2
-DAY_NS = 86_400 * 10**9
 
 HALT, PRE_OPEN, OPEN, CLOSE = b"hpoc"
 """Our own action codes, with which a status record is passed on as an MBO record."""
@@ -59,10 +59,13 @@ class Book(NamedTuple):
     """The instrument id of a continuous symbol. It is 0 for any other, whose id may change from day to day."""
 
 
-def mbo_type(record_bytes: int = MBO_BYTES) -> np.dtype:
-    """The type of MBO records of this size; a live gateway can append a timestamp."""
-    formats, offsets = zip(*MBO_FIELDS.values(), strict=True)
-    return np.dtype({"names": list(MBO_FIELDS), "formats": formats, "offsets": offsets, "itemsize": record_bytes})
+def record_type(fields: Mapping[str, tuple[str, int]], record_bytes: int) -> np.dtype:
+    """The type of records with these fields and this size; a live gateway can append a timestamp."""
+    formats, offsets = zip(*fields.values(), strict=True)
+    return np.dtype({"names": list(fields), "formats": formats, "offsets": offsets, "itemsize": record_bytes})
+
+
+MBO_RECORD = record_type(MBO_FIELDS, MBO_BYTES)
 
 
 class MboFeed(Feed):

@@ -4,7 +4,8 @@ from enum import IntEnum
 
 import numpy as np
 
-from seriatim.dataset.importing.mbo import CLOSE, DAY_NS, HALT, NO_ACTION, OPEN, PRE_OPEN, SNAPSHOT, mbo_type
+from seriatim.dataset.importing.mbo import CLOSE, HALT, MBO_RECORD, NO_ACTION, OPEN, PRE_OPEN, SNAPSHOT, record_type
+from seriatim.dataset.times import DAY_NS
 
 STATUS_FIELDS = {
     "length": ("u1", 0),
@@ -20,6 +21,7 @@ STATUS_FIELDS = {
 }
 """Types and offsets of the fields that are read. They are the same in every version of DBN."""
 STATUS_BYTES = 40
+STATUS_RECORD = record_type(STATUS_FIELDS, STATUS_BYTES)
 YES, NO, UNKNOWN = b"YN~"
 SCHEDULED = 1
 """The reason of a scheduled change. The only lower one is 0, for none."""
@@ -44,15 +46,9 @@ class Status(IntEnum):
     NOT_AVAILABLE_FOR_TRADING = 15
 
 
-def status_type(record_bytes: int = STATUS_BYTES) -> np.dtype:
-    """The type of status records of this size; a live gateway can append a timestamp."""
-    formats, offsets = zip(*STATUS_FIELDS.values(), strict=True)
-    return np.dtype({"names": list(STATUS_FIELDS), "formats": formats, "offsets": offsets, "itemsize": record_bytes})
-
-
 def as_mbo(statuses: np.ndarray) -> np.ndarray:
     """Status records as MBO records with our own action codes."""
-    records = np.zeros(len(statuses), mbo_type())
+    records = np.zeros(len(statuses), MBO_RECORD)
     for name in ("publisher_id", "instrument_id", "ts_event", "ts_recv"):
         records[name] = statuses[name]
     # Each day's data begins with a copy of the last status, which keeps its `ts_event`.

@@ -13,7 +13,7 @@ from seriatim.dataset.importing.csv_status import CsvStatusFeed, is_csv_status
 from seriatim.dataset.importing.dbn import DbnFeed, is_dbn
 from seriatim.dataset.importing.feed import ImportOptions
 from seriatim.dataset.importing.itch import is_itch
-from seriatim.dataset.importing.mbo import NO_ACTION, OPEN, SNAPSHOT, Batch, Book, MboFeed, mbo_type
+from seriatim.dataset.importing.mbo import MBO_RECORD, NO_ACTION, OPEN, SNAPSHOT, Batch, Book, MboFeed
 from seriatim.errors import ConfigError
 
 SCHEMA_BYTES = slice(24, 26)
@@ -21,7 +21,7 @@ STATUS_SCHEMA = b"\x0b\0"
 """The value at `SCHEMA_BYTES` of a DBN file of status records."""
 MARGIN_NS = 8 * 3_600 * 10**9
 """How far before the first MBO record, and after the last, a status keeps its place in the journal."""
-ENTRY = np.dtype([("record", mbo_type()), ("number", "<i8"), ("instrument", "<u4")])
+ENTRY = np.dtype([("record", MBO_RECORD), ("number", "<i8"), ("instrument", "<u4")])
 
 
 class _DbnStatusFeed(DbnFeed):
@@ -61,7 +61,7 @@ class StatusFiles:
                 positions = positions[positions < len(records)]
                 due, waiting = waiting[: len(positions)], waiting[len(positions) :]
                 yield (
-                    np.insert(records.astype(mbo_type()), positions, due["record"]) if len(due) else records,
+                    np.insert(records.astype(MBO_RECORD), positions, due["record"]) if len(due) else records,
                     np.insert(numbers, positions, due["number"]),
                     np.insert(instruments, positions, due["instrument"]),
                 )
