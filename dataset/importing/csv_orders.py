@@ -174,7 +174,8 @@ class CsvFeed(Feed):
     def _common_symbol(self) -> str:
         """The symbol of files without a column for it."""
         (name, path), *others = {self.default_symbol(): path for path in self.each_file()}.items()
-        for other, other_path in others:
+        if others:
+            other, other_path = others[0]
             raise ConfigError(
                 f"{path} and {other_path} have no symbols, and their names begin with {name} and {other}: add "
                 "--symbol NAME if they hold one instrument, or else import each into a journal of its own"

@@ -190,7 +190,7 @@ class CsvTable:
         self.header = header = find_header(lines, names, chosen, is_strict=is_strict)
         if missing := [field for field in (*filter(chosen.get, chosen), *required) if field not in header.columns]:
             field, found = missing[0], ", ".join(repr(name[:QUOTED_MAX]) for name in header.names[:30])
-            advice = f"name it {field!r}" + f", or add --column {field}=NAME" * has_column_option
+            advice = f"name it {field!r}" + (f", or add --column {field}=NAME" if has_column_option else "")
             problem = f"no column {chosen[field]!r}" if field in chosen else f"no column for the {field}: {advice}"
             raise ConfigError(f"{path} has {problem}. Its line {header.line} has {found or 'nothing'}")
         present = [name_key(name) for name in header.names]

@@ -65,7 +65,8 @@ def read_trades(path: Path, symbols: Collection[str], times: Times, notes: list[
         trades += (trade for trade in rows if trade.symbol in symbols)
     notes += (f"{path.name}: {note}" for note in table.notes())
     for count, kind in (lines - len(trades), "trades of other symbols"), (table.comments, "titles and comments"):
-        notes += [f"{path.name}: {kind} are left out: {count:,}"] * (count > 0)
+        if count:
+            notes.append(f"{path.name}: {kind} are left out: {count:,}")
     if trades and trades[0].time_ns > trades[-1].time_ns:
         trades.reverse()  # the newest comes first, also within one timestamp
     return sorted(trades, key=lambda trade: trade.time_ns)

@@ -63,9 +63,8 @@ class Numbers:
             return None
         text, mark = _CURRENCY_AND_GROUPING.sub("", cell).strip(), self._mark or "."
         if not _NUMBERS[mark].fullmatch(text):
-            raise ValueError(
-                "is not a number" + f" with the decimal mark {mark!r} used in earlier values" * bool(self._mark)
-            )
+            hint = f" with the decimal mark {mark!r} used in earlier values" if self._mark else ""
+            raise ValueError(f"is not a number{hint}")
         if self._mark is None and ("," in text or ("." in text and self._default_mark is None)):
             raise ValueError("has an ambiguous separator: save numbers without thousands separators, as in 1234.5")
         number = Decimal(text.replace(",", "") if mark == "." else text.replace(".", "").replace(",", "."))

@@ -128,7 +128,7 @@ class Feed(ABC):
 
     def new_notes(self, notes: Iterable[str]) -> list[str]:
         """The notes on the current file that have not been added yet, with the file's name if there are several."""
-        prefix = f"{self.path.name}: " * self.has_several_files
+        prefix = f"{self.path.name}: " if self.has_several_files else ""
         return [prefix + note for note in notes if prefix + note not in self.notes]
 
     def add_instrument(self, name: str, tick_size: Decimal, lot_size: Decimal = Decimal(1)) -> int:

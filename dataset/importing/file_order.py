@@ -29,7 +29,8 @@ def check_distinct(paths: Sequence[Path]) -> None:
     for path in paths:
         stat = path.stat()
         if other := seen.get(key := (stat.st_dev, stat.st_ino)):
-            raise ConfigError(f"{path} is given twice{f', also as {other}' * (other != path)}: pass each file once")
+            alias = "" if other == path else f", also as {other}"
+            raise ConfigError(f"{path} is given twice{alias}: pass each file once")
         seen[key] = path
 
 

@@ -112,7 +112,7 @@ def import_file(
             raise ConfigError(f"{each} is not a regular file, but the import reads it twice: save it to a file first")
     feed, statuses = _open_feed(paths, options)
     with new_journal(folder) as journal, closing(feed.batches()) as batches:
-        done = ORDERING_SHARE * (len(paths) > 1)
+        done = ORDERING_SHARE if len(paths) > 1 else 0
         if done:
             _order_files(feed, statuses, lambda fraction: on_progress(done * fraction))
         run = _Import(feed, journal, ImportReport(feed, on_finding))
@@ -140,7 +140,8 @@ def _open_feed(paths: list[Path], options: ImportOptions) -> tuple[Feed, dict[Pa
     doubts = [] if options.format in ("itch", "dbn") else [check_not_levels(path, options.column) for path in orders]
     formats = {options.format or ("csv" if options.column else detect_format(path)): path for path in orders}
     (name, path), *others = formats.items()
-    for other, other_path in others:
+    if others:
+        other, other_path = others[0]
         raise ConfigError(f"{path} has the format {name}, but {other_path} has {other}: pass files of one format")
     feed = FEEDS[name](path, options)
     feed.files.paths = orders
@@ -171,7 +172,8 @@ def _order_files(feed: Feed, statuses: dict[Path, type[MboFeed]], on_progress: C
 
 def _check_times(feed: Feed, rows: np.ndarray) -> None:
     is_invalid = (rows["time_ns"] <= 0) | (rows["time_ns"] > time.time_ns() + AHEAD_MAX_NS)
-    for row in rows[is_invalid][:1]:
+    if is_invalid.any():
+        row = rows[is_invalid.argmax()]
         time_ns, (path, message) = int(row["time_ns"]), feed.files.locate(row["message"])
         problem = f"is in the future, at {format_time(time_ns)}" if time_ns > 0 else "has no valid time"
         raise ConfigError(f"{path}: message {message:,} {problem}; check the date and the zone")

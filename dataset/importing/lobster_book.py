@@ -74,7 +74,8 @@ class BookFile:
         recent = np.concatenate((self._recent, np.where(new - old != change, rows["message"], 0)[is_checked]))
         self._recent, length = recent[-STRETCH_MESSAGES:], min(len(recent), STRETCH_MESSAGES)
         totals = np.concatenate(([0], np.cumsum(recent > 0)))
-        for start in np.flatnonzero(2 * (totals[length:] - totals[: len(totals) - length]) > length)[:1]:
+        if (is_contradicted := 2 * (totals[length:] - totals[: len(totals) - length]) > length).any():
+            start = is_contradicted.argmax()
             raise self._error(
                 f"contradicts most messages from their line {next(filter(None, recent[start:])):,} on, so one of the "
                 "files lacks rows, or it is of another day, stock or number of levels"
@@ -86,7 +87,8 @@ class BookFile:
             for lines in blocks(file):
                 layout = layout or self._layout(lines)
                 if len(book := layout.numbers(lines)):
-                    for row, problem in _problems(book):
+                    if first := next(_problems(book), None):
+                        row, problem = first
                         index = [index for index, _ in layout.rows(lines)][row]
                         fits = layout.fits(split(lines[index], layout.separator))
                         cause = problem if fits else f"other than {len(layout.columns)} numbers"

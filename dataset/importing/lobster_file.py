@@ -97,7 +97,7 @@ def describe_error(layout: Layout, cells: list[str], field: int, previous_time: 
     quoted, value = repr(cell[:QUOTED_MAX]), number_of(cell)
     reason = f"is not {EXPECTED[field]}"
     if field == DIRECTION:
-        hint = "; pandas read the first message as a header: read with header=None" * (cell == "1.1")
+        hint = "; pandas read the first message as a header: read with header=None" if cell == "1.1" else ""
         return f"direction is {EXPECTED[field]}, not {cell[:QUOTED_MAX] if cell.isalnum() else quoted}{hint}"
     if field == TIME and 0 <= value < previous_time:
         reason = f"is before {previous_time!r}, the previous message's time; a file must hold one day in time order"

@@ -168,7 +168,7 @@ class ImportReport:
         if stated not in (None, journaled):
             causes = " and ".join((DIFFERENCES | LEFT_OUT)[each] for each in VOLUME_CAUSES if self._counts[each])
             text = f"the journal's volume is {journaled:,f}, but the file's is {stated:,f}"
-            warnings.insert(0, text + f"; there are {causes}" * bool(causes))
+            warnings.insert(0, f"{text}; there are {causes}" if causes else text)
         return warnings
 
     def _findings(self, descriptions: dict[Finding, str]) -> dict[str, Any]:
@@ -186,7 +186,7 @@ class ImportReport:
 
 
 def _shortened(lines: list[str]) -> list[str]:
-    return lines[:NOTES_MAX] + [f"and {len(lines) - NOTES_MAX:,} more"] * (len(lines) > NOTES_MAX)
+    return [*lines[:NOTES_MAX], f"and {len(lines) - NOTES_MAX:,} more"] if len(lines) > NOTES_MAX else lines
 
 
 def _number(value: Decimal | int) -> int | float:

@@ -62,7 +62,8 @@ class StockFeed(Feed):
         if self._tick == 1:
             return prices
         is_between = prices % self._tick != 0
-        for index in np.argwhere(is_between & ((prices >= DOLLAR) | (sides == SELL)))[:1]:
+        if (is_invalid := is_between & ((prices >= DOLLAR) | (sides == SELL))).any():
+            index = np.argwhere(is_invalid)[0]
             raise ConfigError(
                 f"{self.path} has an order at {int(prices[tuple(index)]) * PRICE_UNIT} at message "
                 f"{messages[index[0]]:,}, which is not a multiple of {self.tick_size}: correct or omit --tick-size"
