@@ -90,7 +90,7 @@ class CostSchedule:
         if not isinstance(symbol, str | None):
             raise ConfigError(f"{name} has the key {symbol!r}; its keys must be symbols, or None for all others")
         fields, scope = self._fields.setdefault(symbol, {}), "" if symbol is None else f" of {symbol}"
-        number = _parse(name, name.replace("_", " ") + scope, amount)
+        number = parse_amount(name, name.replace("_", " ") + scope, amount)
         for field in [name] if name in Costs._fields else [f"{role}_{name}" for role in ROLES]:
             if field in fields:
                 role, _, kind = field.replace("_", " ").partition(" ")
@@ -131,11 +131,6 @@ class CostSchedule:
         return {each: Costs(**self._fields[None] | own[latest[each]]) for each in latest}
 
 
-def parse_fee_rate(value: Amount) -> Decimal:
-    """A fee rate as it was written, so that 0.0001 is exact. Raises ConfigError."""
-    return _parse("fee_rate", "fee rate", value)
-
-
 _RANGES: dict[str, tuple[Callable[[Decimal], bool], str]] = {
     "fee_rate": (
         lambda rate: -1 < rate < 1,
@@ -146,7 +141,8 @@ _RANGES: dict[str, tuple[Callable[[Decimal], bool], str]] = {
 }
 
 
-def _parse(name: str, label: str, amount: Amount) -> Decimal:
+def parse_amount(name: str, label: str, amount: Amount) -> Decimal:
+    """An argument's amount as it was written, so that 0.0001 is exact. Raises ConfigError, which calls it `label`."""
     is_valid, expected = next(each for kind, each in _RANGES.items() if name.endswith(kind))
     with suppress(ArithmeticError):
         if (number := Decimal(str(amount))).is_finite() and is_valid(number):

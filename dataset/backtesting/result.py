@@ -8,8 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from seriatim._common.atomic_files import write_file
 from seriatim._common.extras import optional_extra
-from seriatim.dataset.backtesting.costs import CostSchedule
-from seriatim.dataset.backtesting.costs import parse_fee_rate as parse_fee_rate  # noqa: PLC0414 - a released name
+from seriatim.dataset.backtesting.costs import Amount, CostSchedule, parse_amount
 from seriatim.dataset.journal import Journal
 from seriatim.dataset.times import parse_zone
 from seriatim.errors import ConfigError
@@ -117,3 +116,8 @@ class Backtest:
             from seriatim.dataset.backtesting.summary import ProgramActivity  # noqa: PLC0415 - optional
 
         return ProgramActivity(self.journal, self._costs)
+
+
+def parse_fee_rate(value: Amount) -> Decimal:
+    """A fee rate as it was written. Raises ConfigError. Like `Backtest(fee_rate=)`, it remains for callers of 0.4.0."""
+    return parse_amount("fee_rate", "fee rate", value)
