@@ -60,12 +60,15 @@ class _Checker:
             return "same_fill" if own.fills else "no_fill"
         if own.price != peer.price:
             books = [each.at(sent_ns - plan.latency_ns) for each in (self._own_book, self._book)]
-            if [own.price, peer.price] != [_best(book, is_buy) for book in books]:
-                return None
-            return "earlier_fill_changed_price" if self._differ_by_trades(*books) else None
-        if own.is_accepted != peer.is_accepted:
-            return None
-        recorded_fills = earned_fills(quote, plan.lots, events, self._book, self._book)
+            are_best = [own.price, peer.price] == [_best(book, is_buy) for book in books]
+            return "earlier_fill_changed_price" if are_best and self._differ_by_trades(*books) else None
+        return self._fill_cause(quote, events, own, peer, departures) if own.is_accepted == peer.is_accepted else None
+
+    def _fill_cause(
+        self, quote: Slot, events: Sequence[BookEvent], own: Outcome, peer: Outcome, departures: list[str]
+    ) -> str | None:
+        """The reason why a quote that rested at one price in both backtests has different fills."""
+        recorded_fills = earned_fills(quote, self._plan.lots, events, self._book, self._book)
         if changed := (own.fills - recorded_fills) + (recorded_fills - own.fills):
             queues = (each.ahead(quote, min(changed)) for each in (self._own_book, self._book))
             return "earlier_fill_changed_queue" if self._differ_by_trades(*queues) else None
