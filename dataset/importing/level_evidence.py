@@ -166,6 +166,8 @@ class LevelEvidence:
         counts = self._counts
         if not counts.rows:
             return None
+        if self.channel and not counts.queued:
+            return Verdict(f"its rows are from the feed {self.channel!r}", is_guess=False)
         if self._ids_are_indices():
             return Verdict("its ids number the levels of each side")
         if self._has_queues():
@@ -174,12 +176,10 @@ class LevelEvidence:
             ids = ", under ids that no order has" if self._has_ids else ""
             return Verdict(f"its rows change and remove prices{ids}", is_guess=self._names_orders)
         if self._has_ids and not counts.moved and self._ids_stand_for_prices():
-            return Verdict("its ids stand for prices")
-        if counts.queued:
-            return None
-        if self.channel:
-            return Verdict(f"its rows are from the feed {self.channel!r}", is_guess=False)
-        return Verdict(hint) if (hint := self._hints()) else None
+            text = "its ids stand for prices"
+        else:
+            text = None if counts.queued else self._hints()
+        return Verdict(text) if text else None
 
     def _hints(self) -> str | None:
         """The weaker evidence, which counts only if no two ids ever share a price."""
