@@ -101,6 +101,7 @@ def comparison(tmp_path: Path) -> Comparison:
 
 def test_each_difference_has_its_cause(comparison: Comparison):
     assert comparison.totals("own_lots") == {
+        "unexplained": 0,
         "no_fill": 0,
         "same_fill": 100,
         "peer_fills_whole_order": 7 + 15,

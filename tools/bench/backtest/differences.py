@@ -26,7 +26,7 @@ def compare(
 ) -> dict[str, Counter[str]]:
     """Count the quotes, and the lots that each backtest filled, by cause. `rows` are the order events of our result."""
     own_outcomes, checker = _own_outcomes(rows), _Checker(plan, recorded, rows)
-    totals = defaultdict[str, Counter[str]](Counter)
+    totals = defaultdict[str, Counter[str]](lambda: Counter(unexplained=0))
     for number, (price, is_accepted, filled_ns) in enumerate(peer_quotes):
         own = own_outcomes[number]
         peer = Outcome(price, bool(is_accepted), Counter({filled_ns: plan.lots} if filled_ns else {}))
