@@ -13,7 +13,7 @@ from seriatim.dataset.identity import current_ids, instruments_at
 from seriatim.dataset.importing.new_journal import NewJournal
 from seriatim.dataset.playing.targets import Target
 from seriatim.dataset.source import JournalRange
-from seriatim.dataset.times import SECOND_NS, format_time
+from seriatim.dataset.times import DAY_NS, format_time
 from seriatim.engine import InstrumentTable, TradingPhase
 from seriatim.engine.reasons import reject_text
 from seriatim.errors import ConfigError, PositionGone
@@ -23,7 +23,6 @@ from seriatim.sequencer.replica import State, read_state
 
 log = Log("seriatim.backtest")
 
-DAY_NS = 86_400 * SECOND_NS
 EARLIER_DAYS = 1, 7
 """How far back to look for the beginning of the trading day, at first and at most. A venue may never close."""
 

@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 
+from seriatim._core.importing import Player
 from seriatim.auth.keys import write_key
 from seriatim.client import Client
 from seriatim.dataset.playing.playback import Playback
@@ -100,9 +101,11 @@ def test_a_venue_with_every_kind_of_order_and_rule_is_repeated_exactly(tmp_path:
     journal = write_random_venue(tmp_path / "recorded", seed)
     with SupervisedNode(options=("--segment-mib", "2")) as node:
         result, expected = play(node, journal, "--speed", "max"), trades(journal, 1, "order_id")
-        assert trades(up_to_date_journal(node), 1, "cl_ord_id") == expected
+        played = trades(up_to_date_journal(node), 1, "cl_ord_id")
         assert books(node.journal) == books(journal)
-    matched = sum(taker != 0 for _, _, taker, _ in expected)  # a reported trade has no orders
+    # A reported trade has no orders. That of an auction is matched between two orders that stand for its parties.
+    assert [(*each[:2], 0, 0) if min(each[2:]) > Player.UNSEEN_ID else each for each in played] == expected
+    matched = sum(taker != 0 for _, _, taker, _ in played)
     assert (result["trades"], result["trades_with_others"], result["rejected"]) == (matched, 0, {})
     assert len(expected) > 100
 
