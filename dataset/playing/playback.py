@@ -62,6 +62,8 @@ class Playback:
         """Numbers of the pending commands that matter only if another trader has interfered, and may be rejected."""
         self._answered_at = 0.0
         self._last_trade = self._unseen_lots = 0
+        self._last_removal = 0, 0
+        """The number of the last command that removed lots of an order, and those lots."""
         self._counts: Counter[str] = Counter()
         self._rejects: Counter[int] = Counter()
         self._lag_max_s = 0.0
@@ -103,6 +105,12 @@ class Playback:
         self._drain()
         lots, self._unseen_lots = self._unseen_lots, 0
         return lots
+
+    def removed_lots(self) -> int:
+        """Wait for all responses. Return the lots that the last command has reduced or cancelled."""
+        self._drain()
+        number, lots = self._last_removal
+        return lots if number == self._client.next_number - 1 else 0
 
     def sets_last_prices(self) -> bool:
         """True if the venue accepts `SetLastPrice` from this session. It is asked once, with an invalid price."""
@@ -206,6 +214,8 @@ class Playback:
         kind, ids = events["kind"], events["cl_ord_id"]
         is_fill = kind == EventKind.FILLED
         self._unseen_lots += int(events["quantity"][is_fill & (ids == Player.UNSEEN_ID)].sum())
+        for removal in events[(kind == EventKind.REDUCED) | (kind == EventKind.CANCELLED)][-1:]:
+            self._last_removal = int(removal["number"]), int(removal["quantity"])
         self._live.update(ids[(kind == EventKind.ACCEPTED) | (kind == EventKind.ACCEPTED_EXTENDED)].tolist())
         self._live.difference_update(ids[(kind == EventKind.CANCELLED) | (is_fill & (events["leaves"] == 0))].tolist())
         is_reject = kind == EventKind.REJECTED

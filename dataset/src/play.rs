@@ -17,6 +17,7 @@ mod totals;
 mod units;
 
 pub use hours::{DayEnd, TradingDay};
+pub use instant::Execution;
 pub use player::Player;
 pub use start::accepts_orders;
 pub use step::{Arrival, Auction, Maker, Message, Owner, Step, Sweep, Trade, is_within};

@@ -140,6 +140,19 @@ CASES: dict[str, tuple[list[str], list[NewOrder], Fills]] = {
         [buy(1, 10, 101), buy(2, 5, 99)],
         [(1, 10, 101)],
     ),
+    "a modified order does not sell the lots again that the program has bought": (
+        [
+            *BOOK,
+            "0 A A 109 10 9",
+            "5 T A 100 10 9",
+            "5 F A 100 10 9",
+            "5 F B 100 10 1",
+            "5 C B 100 10 1",
+            "5 C A 109 10 9",
+        ],
+        [buy(1, 7, 109), buy(2, 10, 102)],
+        [(1, 7, 109), (2, 3, 102)],
+    ),
     "two aggressors are two steps": (
         [*BOOK, "2 A B 99 10 5", *executed(5, "A", 100, (1, 10)), *executed(6, "A", 99, (5, 10))],
         [buy(1, 10, 101), buy(2, 10, 99)],

@@ -4,7 +4,7 @@
 use crate::node::{InstantNode, is_program_session};
 use crate::queues::{makers, reaches_program, tradable_lots};
 use dataset::play::fills::{Depth, StepExecutor, UNSEEN_ID, UNSEEN_IDS};
-use dataset::play::{Auction, Message, OrderTotals, Owner, Step, Sweep, Trade, accepts_orders, is_within};
+use dataset::play::{Auction, Execution, Message, OrderTotals, Owner, Step, Sweep, Trade, accepts_orders, is_within};
 use engine::command::{
     BustTrade, CancelOrder, Command, ExtendedOrder, Optional, ReduceOrder, ReplaceOrder, ReportAggressor,
     SetInstrumentRules, SetLastPrice, Side,
@@ -131,6 +131,7 @@ impl StepExecutor for Replay<'_> {
             }
             Step::Message(message) => self.publish(&message),
             Step::Sweep(sweep) if !self.traders.has_program || self.is_unaffected(&sweep) => {
+                sweep.own.iter().flat_map(Execution::steps).for_each(|step| self.play(step));
                 sweep.trades.iter().for_each(|trade| self.repeat(trade));
                 sweep.recorded_end().for_each(|step| self.play(step));
             }
@@ -155,11 +156,21 @@ impl StepExecutor for Replay<'_> {
         }
         quantity
     }
+
+    fn execute(&mut self, reduce: ReduceOrder) -> i64 {
+        let lots = self.open_lots(reduce.orig_cl_ord_id).min(reduce.quantity);
+        self.play(Step::Execute(reduce));
+        lots
+    }
 }
 
 impl Replay<'_> {
     /// Returns true if an aggressor would find the book as it did in the recording, and could trigger no stop.
     fn is_unaffected(&self, sweep: &Sweep) -> bool {
+        let own_lots = sweep.own.iter().map(|own| own.reduce.quantity).sum();
+        if sweep.own.iter().any(|own| self.open_lots(own.reduce.orig_cl_ord_id) < own_lots) {
+            return false;
+        }
         let engine = self.node.engine();
         let mut book = makers(engine, sweep.last().report.instrument, sweep.side);
         let mut first = book.next();
@@ -184,7 +195,7 @@ impl Replay<'_> {
     fn fits_book(&self, steps: &[Step]) -> bool {
         steps.windows(2).all(|pair| {
             let Step::Execute(ReduceOrder { orig_cl_ord_id, quantity }) = pair[0] else { return true };
-            let lots = self.live(orig_cl_ord_id).map_or(0, |(_, order)| order.quantity - order.filled);
+            let lots = self.open_lots(orig_cl_ord_id);
             !self.traders.has_program
                 || if matches!(pair[1], Step::End(_)) { lots == quantity } else { lots > quantity }
         })
@@ -243,6 +254,10 @@ impl Replay<'_> {
     fn live(&self, id: u64) -> Option<(u32, LiveOrder)> {
         let Entered { owner: (session, cl_ord_id), order_id, .. } = *self.traders.orders.get(&id)?;
         Some((session, self.node.engine().order(session, cl_ord_id).filter(|order| order.order_id == order_id)?))
+    }
+
+    fn open_lots(&self, id: u64) -> i64 {
+        self.live(id).map_or(0, |(_, order)| order.quantity - order.filled)
     }
 
     fn session(&mut self, recorded: u32) -> u32 {

@@ -28,6 +28,9 @@ pub trait StepExecutor {
 
     /// Plays a [`Step::Aggressor`] with [`UNSEEN_ID`], and returns the lots that it trades.
     fn take(&mut self, order: ReportAggressor, owner: Owner, depth: Depth) -> i64;
+
+    /// Plays a [`Step::Execute`], and returns the lots that it removes.
+    fn execute(&mut self, reduce: ReduceOrder) -> i64;
 }
 
 impl Sweep {
@@ -37,6 +40,10 @@ impl Sweep {
         let remainder = self.remainder.as_ref().map_or(0, |order| order.lots);
         let mut left =
             (self.trades.iter().map(|it| it.report.quantity).sum::<i64>() + remainder).min(QUANTITY_MAX_LOTS);
+        for own in &self.own {
+            left = (left - own.reduce.quantity + venue.execute(own.reduce)).max(0);
+            own.steps().skip(1).for_each(|end| venue.play(end));
+        }
         let mut last_reported = None;
         for trade in self.trades.iter().filter(|trade| trade.maker.is_none()) {
             let taken = trade.take(venue, side, trade.reach(side), left, Depth::Limit);

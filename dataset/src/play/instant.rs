@@ -6,7 +6,7 @@ use engine::command::{ReduceOrder, SetPhase, Side, TradeKind, TradingPhase, oppo
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A place in the book.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Debug)]
 pub struct Priority {
     pub price: i64,
     /// Ascends with the time at which orders join a queue.
@@ -31,15 +31,17 @@ impl Heads {
 }
 
 /// An order's part in a reported trade.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Debug)]
 pub struct Execution {
+    /// The recorded order id, and the lots.
     pub reduce: ReduceOrder,
-    pub side: Side,
-    pub priority: Priority,
-    pub has_ended: bool,
+    pub(super) side: Side,
+    pub(super) priority: Priority,
+    pub(super) has_ended: bool,
 }
 
 impl Execution {
+    /// Returns the steps that repeat it.
     pub fn steps(&self) -> impl Iterator<Item = Step> + use<> {
         [Step::Execute(self.reduce)].into_iter().chain(self.has_ended.then_some(Step::end(self.reduce.orig_cl_ord_id)))
     }
@@ -87,11 +89,15 @@ pub fn group(items: &mut Vec<(u32, Item)>, emit: impl FnMut(Step)) {
                 trade.side = trade.side.or(sides.get(&instrument).copied());
                 sweeps.trade(instrument, trade, &market, is_out_of_turn);
             }
+            Item::Execution(execution, _) if sides.get(&instrument) == Some(&execution.side) => {
+                sweeps.own.entry(instrument).or_default().push(execution);
+            }
             Item::Execution(execution, _) => execution.steps().for_each(|step| sweeps.step(instrument, step)),
             Item::Phase(set, _) => sweeps.step(instrument, Step::Phase(set)),
             Item::Step(step) => sweeps.step(instrument, step),
         }
     }
+    Vec::from_iter(sweeps.own.keys().copied()).into_iter().for_each(|instrument| sweeps.settle_own(instrument));
     sweeps.steps.into_iter().flatten().for_each(emit);
 }
 
@@ -102,6 +108,8 @@ struct Sweeps {
     steps: Vec<Option<Step>>,
     /// By recorded instrument: the index of the sweep that may go on.
     open: BTreeMap<u32, usize>,
+    /// By recorded instrument: the executions on the aggressor's side that have no sweep yet.
+    own: BTreeMap<u32, Vec<Execution>>,
 }
 
 impl Sweeps {
@@ -110,6 +118,10 @@ impl Sweeps {
             let remains = |head: Priority| is_within(side, trade.reach(side), head.price);
             is_out_of_turn || trade.maker.is_none() && market.heads.of(opposite(side)).is_some_and(remains)
         };
+        if self.own.get(&instrument).is_some_and(|own| Some(own[0].side) != trade.side) {
+            self.open.remove(&instrument); // they are this trade's resting party
+            self.settle_own(instrument);
+        }
         match trade.side {
             _ if market.phase != TradingPhase::Continuous => {
                 trade.as_recorded().chain([trade.last_price()]).for_each(|step| self.step(instrument, step));
@@ -124,14 +136,25 @@ impl Sweeps {
             |sweep: &Sweep| sweep.side == side && is_within(side, trade.exact_price(), sweep.last().exact_price());
         let mut sweep = match self.open(instrument).is_some_and(goes_on) {
             true => self.take(instrument),
-            false => Box::new(Sweep { side, trades: Vec::new(), remainder: None }),
+            false => Box::new(Sweep { side, trades: Vec::new(), own: Vec::new(), remainder: None }),
         };
         sweep.trades.push(trade);
+        sweep.own.extend(self.own.remove(&instrument).into_iter().flatten());
         self.open.insert(instrument, self.steps.len());
         self.steps.push(Some(Step::Sweep(sweep)));
     }
 
+    /// Gives those executions to the open sweep. Without one, they are steps of their own.
+    fn settle_own(&mut self, instrument: u32) {
+        let Some(own) = self.own.remove(&instrument) else { return };
+        match self.open.get(&instrument).and_then(|index| self.steps[*index].as_mut()) {
+            Some(Step::Sweep(sweep)) => sweep.own.extend(own),
+            _ => self.steps.extend(own.iter().flat_map(Execution::steps).map(Some)),
+        }
+    }
+
     fn arrive(&mut self, instrument: u32, order: Arrival) {
+        self.settle_own(instrument);
         if let Some(sweep) = self.open(instrument) {
             let (last, limit) = (sweep.last().exact_price(), 100 * order.price);
             let is_beyond_last = is_within(sweep.side, limit, last);
@@ -148,6 +171,7 @@ impl Sweeps {
     }
 
     fn step(&mut self, instrument: u32, step: Step) {
+        self.settle_own(instrument);
         let changed = match step {
             Step::Cancel(cancel) | Step::End(cancel) => Some(cancel.orig_cl_ord_id),
             Step::Reduce(reduce) | Step::Execute(reduce) => Some(reduce.orig_cl_ord_id),

@@ -34,6 +34,9 @@ pub trait Session {
     /// Waits for all responses. Returns the lots that orders with `UNSEEN_ID` have traded since the last call.
     fn unseen_lots(&mut self) -> Result<i64, Self::Error>;
 
+    /// Waits for all responses. Returns the lots that the last command has reduced or cancelled.
+    fn removed_lots(&mut self) -> Result<i64, Self::Error>;
+
     /// Returns true if the venue accepts the session's `SetLastPrice` and `ReportAggressor`.
     fn sets_last_prices(&mut self) -> Result<bool, Self::Error>;
 }
@@ -108,6 +111,12 @@ impl<S: Session> StepExecutor for LiveVenue<'_, S> {
         self.push_precaution(&command);
         self.send();
         self.call(S::unseen_lots)
+    }
+
+    fn execute(&mut self, reduce: ReduceOrder) -> i64 {
+        self.play(Step::Execute(reduce));
+        self.send();
+        self.call(S::removed_lots)
     }
 }
 

@@ -1,5 +1,6 @@
 //! The steps of a playback. Prices and quantities are the target's, and client order ids are recorded order ids.
 
+use super::instant::Execution;
 use engine::command::{
     CancelOrder, Command, ExtendedOrder, ReduceOrder, ReplaceOrder, ReportAggressor, ReportTrade, SetLastPrice,
     SetPhase, Side, TradeKind,
@@ -129,6 +130,8 @@ pub struct Sweep {
     pub side: Side,
     /// At least one, from the best price to the worst.
     pub trades: Vec<Trade>,
+    /// The lots that it had as a resting order, if the file names that order, which a modify has made cross.
+    pub own: Vec<Execution>,
     /// The part of the aggressor that rested.
     pub remainder: Option<Arrival>,
 }

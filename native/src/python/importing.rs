@@ -162,6 +162,10 @@ impl Session for PythonSession<'_> {
         self.0.call_method0("unseen_lots")?.extract()
     }
 
+    fn removed_lots(&mut self) -> PyResult<i64> {
+        self.0.call_method0("removed_lots")?.extract()
+    }
+
     fn sets_last_prices(&mut self) -> PyResult<bool> {
         self.0.call_method0("sets_last_prices")?.extract()
     }
