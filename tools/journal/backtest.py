@@ -107,8 +107,8 @@ def backtest_command(
       seriatim journal backtest aapl market_maker.py --plot result.png
       seriatim journal backtest aapl bot.py:trade --order-latency 1ms --out result
       seriatim journal backtest aapl bots.quoter --fee-rate 0.0001 -- --size 100
-      seriatim journal backtest aapl bot.py --maker-fee-per-lot -0.002 --taker-fee-per-lot 0.003
-      seriatim journal backtest cme bot.py --multiplier ESH5=50 --multiplier MESH5=5 --fee-per-lot 0.85
+      seriatim journal backtest aapl bot.py --maker-fee-per-lot -0.002
+      seriatim journal backtest cme bot.py --multiplier ESH5=50 --fee-per-lot 0.85
     """
     from seriatim.dataset.backtesting.run import backtest  # noqa: PLC0415 - loads NumPy and the engine
     from seriatim.dataset.journal import open_journal  # noqa: PLC0415
