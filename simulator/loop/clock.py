@@ -18,10 +18,7 @@ class VirtualClock:
         self._scheduler = scheduler
 
     def time_ns(self, _: object = None) -> int:
-        scheduler = self._scheduler
-        if scheduler.has_threads and scheduler.calling_thread is not None:
-            scheduler.threads_differ = True
-        return scheduler.read_clock_ns()
+        return self._scheduler.read_clock_ns()
 
     def time(self, _: object = None) -> float:
         return self.time_ns() / 10**9

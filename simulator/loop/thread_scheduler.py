@@ -34,8 +34,7 @@ class ThreadScheduler(TaskScheduler):
         self._idle_waiters: list[tuple[Callable[[], bool], asyncio.Future[None]]] = []
         self.has_threads = False
         """True while a thread runs or waits. One that has no work does not count."""
-        self.threads_differ = False
-        """True once a thread has done what a real one would do differently: wait, read a clock or act as a process."""
+        self.has_started_thread = False
 
     @property
     def calling_thread(self) -> VirtualThread | None:
@@ -60,7 +59,7 @@ class ThreadScheduler(TaskScheduler):
     def start_thread(self, work: Callable[[], None], name: str, process_seed: int | None) -> None:
         """Run `work` in a new thread, up to its first wait. With a seed, it stands in for a process."""
         thread = VirtualThread(work, name, process_seed)
-        self.threads_differ |= thread.is_process
+        self.has_started_thread = True
         self._threads[thread.ident] = thread
         self.resume(thread)
 
@@ -109,7 +108,6 @@ class ThreadScheduler(TaskScheduler):
         """
         if (thread := self.calling_thread) is None:
             return self._run_threads_until(is_over, end_ns)
-        self.threads_differ = True
         if thread.is_abandoned:
             thread.suspend()
         timer = self.call_at_ns(end_ns, lambda: None)  # causes a turn of the loop

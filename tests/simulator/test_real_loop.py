@@ -93,6 +93,10 @@ async def test_swallowed_refusal(simulated_venue):
 async def test_real_time_in_an_executor(simulated_venue):
     assert abs(await asyncio.to_thread(time.time) - os.stat("test_it.py").st_mtime) < 3_600
 
+async def test_plain_call_in_an_executor(simulated_venue):
+    await asyncio.to_thread(int)
+    assert not simulated_venue._timing.is_production
+
 async def test_thread_of_a_fixture(simulated_venue, late_event):
     assert late_event.is_set() or asyncio.get_running_loop().__class__.__module__.startswith("asyncio")
 
@@ -175,8 +179,9 @@ async def test_virtual_time(simulated_venue):
 async def test_fails_in_virtual_time(simulated_venue):
     simulated_venue.run_async(None) if simulated_venue._timing.is_production else None
 
-async def test_fails_after_a_plain_call_in_an_executor(simulated_venue):
-    await asyncio.to_thread(int)
+async def test_fails_with_a_program_and_an_executor(simulated_venue):
+    async with AsyncClient():
+        await asyncio.to_thread(int)
     assert not simulated_venue._timing.is_production
 
 async def test_fails_with_a_program(simulated_venue):

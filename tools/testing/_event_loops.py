@@ -59,7 +59,7 @@ class LoopChoice:
             loop, configs = venue._loop, venue._loop._venue.configs
             self.was_refused = loop.has_refused or isinstance(error, NotSimulated)
             is_simulated = venue._fix or any(it is None or venue_owner(it, os.getpid()) != "test" for it in configs)
-            is_real = self.was_refused or has_real_fixtures or self._has_workers or loop.threads_differ or configs
+            is_real = self.was_refused or has_real_fixtures or self._has_workers or loop.has_started_thread or configs
             self.wants_real_loop = bool(is_real and not is_simulated)
 
     def guard_until_teardown(self, item: pytest.Item) -> None:
