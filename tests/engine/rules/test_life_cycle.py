@@ -135,6 +135,10 @@ def test_logic_version_6_has_no_life_cycle(new_harness):
 @pytest.mark.parametrize("admin_ratio", ADMIN_RATIOS)
 def test_the_engines_agree_on_random_life_cycles(admin_ratio):
     checker = DifferentialChecker(compare_every=50, save_every=50)
-    for drawn in islice(life_cycle_steps(SeededChooser(random.Random(admin_ratio)), admin_ratio, checker.state), 1_000):
-        assert checker.step(drawn) is None, drawn
+    steps = life_cycle_steps(SeededChooser(random.Random(admin_ratio)), admin_ratio, checker.state)
+    for _ in range(5):  # a step may disable the user who amends
+        for drawn in islice(steps, 1_000):
+            assert checker.step(drawn) is None, drawn
+        if len(checker.state().retired) > 2:
+            break
     assert len(checker.state().retired) > 2
