@@ -25,7 +25,8 @@ from seriatim._common.process_title import set_title
 from seriatim._common.spares import run_module
 
 PRELOADED = (
-    *(f"seriatim.tools.{name}" for name in ("main", "node", "driver", "recorder", "marketdata", "gateway", "sink")),
+    "seriatim.tools.main",
+    *(f"seriatim.tools.commands.{name}" for name in ("node", "driver", "recorder", "marketdata", "gateway", "sink")),
     *(f"seriatim.gateways.{name}" for name in ("fix.gateway", "http.server")),
     "seriatim.cluster.member",
     "seriatim.cluster.peer_service.server",

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 
 from seriatim._common.spares import import_shared
+from seriatim.tools.main import module_of
 from seriatim.venue.runtime.signals import exit_on_interrupt
 from seriatim.venue.supervisor.cluster import SupervisedMember
 from seriatim.venue.supervisor.process import spare_process
@@ -22,9 +23,9 @@ def forked_ahead(venue: SupervisedVenue) -> Iterator[None]:
     with ExitStack() as stack:
         for name, module in GATEWAY_MODULES.items():
             if name in venue.processes:
-                stack.enter_context(spare_process("gateway", name, preload=("seriatim.tools.gateway", module)))
+                stack.enter_context(spare_process("gateway", name, preload=(module_of("gateway"), module)))
         with exit_on_interrupt():
-            import_shared(*(f"seriatim.tools.{name}" for name in commands), *(MEMBER_MODULES if has_member else ()))
+            import_shared(*map(module_of, commands), *(MEMBER_MODULES if has_member else ()))
         for name in commands:
             stack.enter_context(spare_process(name))
         yield

@@ -6,40 +6,54 @@ from collections.abc import Callable
 import click
 
 from seriatim._common.base_error import SeriatimError
-from seriatim.tools.lazy_group import LazyGroup
+from seriatim.tools.groups import LazyGroup
 from seriatim.venue.runtime.signals import INTERRUPTED, Terminated, exit_on_interrupt, raise_on_terminate
 
-COMMANDS = {
-    "up": "Run a complete venue: node, recorder, market data and gateways.",
-    "node": "Run a node: sequencer, journal and matching engine.",
-    "cluster": "Create, inspect and operate a cluster.",
-    "doctor": "Check a host and the paths to its peers.",
-    "driver": "Run a standalone Aeron media driver.",
-    "keygen": "Generate a logon key, or a key pair for seals.",
-    "recorder": "Write a journal's event log and serve it to followers.",
-    "gateway": "Run a FIX, HTTP or gRPC gateway.",
-    "admin": "Manage instruments, phases, risk limits and halts.",
-    "publish": "Publish messages under a topic.",
-    "book": "Show the order books, live.",
-    "trades": "Print trades as they happen.",
-    "marketdata": "Publish market data and serve retransmissions.",
-    "metrics": "Serve Prometheus metrics.",
-    "top": "Show live rates, latencies and process lag.",
-    "sink": "Export orders and trades to PostgreSQL, Redis or Parquet.",
-    "subscribe": "Print the messages of some topics.",
-    "service": "Run and manage your own logic on the log, with failover.",
-    "codecs": "Generate Python codecs for your own SBE schema.",
-    "fix": "Send a message to a FIX venue and print the responses.",
-    "demo": "Run a node with simulated traders, then verify the replay.",
-    "flow": "Send recorded or synthetic order flow through a new node.",
-    "journal": "Inspect, verify, back up and truncate a journal.",
-    "bench": "Measure throughput and latency on this machine.",
-    "sim": "Run deterministic fault simulations.",
-    "drill": "Inject faults into real processes and check the outcome.",
+TASKS = {
+    "Run a venue": {
+        "up": "Run a venue, or this host's part of a cluster.",
+        "cluster": "Create, join, inspect and operate a cluster.",
+        "doctor": "Check a host and the paths to its peers.",
+        "keygen": "Generate a logon key, or a key pair for seals.",
+    },
+    "Operate it": {
+        "admin": "Manage instruments, users, funds, limits and halts.",
+        "service": "Run and manage your own logic on the log, with failover.",
+        "journal": "Query, verify, back up and restore a journal; backtest.",
+        "sink": "Export orders and trades to PostgreSQL, Redis or Parquet.",
+        "top": "Show live rates, latencies and process lag.",
+    },
+    "Trade, publish and watch": {
+        "fix": "Send a message to a FIX venue and print the responses.",
+        "book": "Show the order books, live.",
+        "trades": "Print trades as they happen.",
+        "publish": "Publish messages under a topic.",
+        "subscribe": "Print the messages of some topics.",
+        "codecs": "Generate Python codecs for your own SBE schema.",
+    },
+    "Try, measure and test": {
+        "demo": "Run a node with simulated traders, then verify the replay.",
+        "flow": "Send recorded or synthetic order flow through a new node.",
+        "bench": "Measure throughput and latency on this machine.",
+        "sim": "Run deterministic fault simulations.",
+        "drill": "Inject faults into real processes and check the outcome.",
+    },
+    "Run one process, without `up`": {
+        "node": "Run a node: sequencer, journal and matching engine.",
+        "driver": "Run a standalone Aeron media driver.",
+        "recorder": "Write a journal's event log and serve it to followers.",
+        "marketdata": "Publish market data and serve retransmissions.",
+        "gateway": "Run a FIX, HTTP or gRPC gateway.",
+        "metrics": "Serve Prometheus metrics.",
+    },
 }
-"""Command names and summaries. Each command is `seriatim.tools.NAME.command` and is imported on demand; the summaries
-are here so that `--help` imports none of them.
-"""
+"""The commands under each heading of `--help`. Their summaries are here so that `--help` imports none of them."""
+COMMANDS = {name: summary for commands in TASKS.values() for name, summary in commands.items()}
+
+
+def module_of(name: str) -> str:
+    """The module that defines a command."""
+    return f"seriatim.tools.{name}" if name in TASKS["Try, measure and test"] else f"seriatim.tools.commands.{name}"
 
 
 def print_version(context: click.Context, _: click.Parameter, is_given: bool) -> None:
@@ -53,9 +67,9 @@ def print_version(context: click.Context, _: click.Parameter, is_given: bool) ->
 
 @click.group(
     cls=LazyGroup,
-    prefix="seriatim.tools.",
+    tasks=TASKS,
     summaries=COMMANDS,
-    modules={"service": "service_group"},
+    module_of=module_of,
     context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 110},
 )
 @click.option(
@@ -72,11 +86,10 @@ def cli() -> None:
     \b
     Examples:
       seriatim demo                       watch simulated traders on a node
-      seriatim node my-journal            run a node
-      seriatim book my-journal            show its order books, live
-      seriatim flow lobster FILE          send recorded order flow to a node
-      seriatim journal state my-journal   replay a journal and print its hashes
-      seriatim bench path                 measure throughput and latency
+      seriatim up                         run a venue on this machine
+      seriatim admin halt --all           stop its trading
+      seriatim cluster create my-cluster --host 10.0.0.1
+                                          set up the first of three hosts
       seriatim sim --seeds 100            run 100 fault simulations
     """
 

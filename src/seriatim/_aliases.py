@@ -11,6 +11,10 @@ from typing import Any, TypeVar
 
 T = TypeVar("T")
 
+_COMMANDS = (
+    *("admin", "book", "cluster", "codecs", "doctor", "driver", "fix", "gateway", "journal", "keygen", "marketdata"),
+    *("metrics", "node", "publish", "recorder", "sink", "subscribe", "top", "trades", "up"),
+)
 MODULES = {
     "seriatim.admin": "seriatim.client._admin",
     "seriatim.carried": "seriatim._transport.grpc_framing",
@@ -22,6 +26,8 @@ MODULES = {
     "seriatim.sequencer.recorder.lag": "seriatim.sequencer.service.lag",
     "seriatim.sequencer.recorder": "seriatim.recorder",
     "seriatim.session_history": "seriatim.client.history",
+    "seriatim.tools.service": "seriatim.tools.commands.service.run",
+    **{f"seriatim.tools.{name}": f"seriatim.tools.commands.{name}" for name in _COMMANDS},
     "seriatim.trust": "seriatim.auth.keys",
     "seriatim.users": "seriatim.auth.users",
 }

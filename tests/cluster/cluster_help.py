@@ -19,7 +19,7 @@ from seriatim.config import ClientConfig
 from seriatim.journal import JournalReader
 from seriatim.recorder.follow import follow
 from seriatim.schemas import OpenSession, decode
-from seriatim.tools.journal.state import journal_state
+from seriatim.tools.commands.journal.state import journal_state
 from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.process import SupervisedProcess

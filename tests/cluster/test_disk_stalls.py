@@ -10,7 +10,7 @@ from prometheus_client import CollectorRegistry
 
 from seriatim.client import Client
 from seriatim.cluster.clients import client_config
-from seriatim.tools.metrics import CounterCollector
+from seriatim.tools.commands.metrics import CounterCollector
 from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.venue.supervisor.driver import supervised_driver
 from tests.bus.bus_help import instrument, order

@@ -23,7 +23,7 @@ from seriatim.journal.storage.bounds import journal_start
 from seriatim.journal.storage.claims import Claim
 from seriatim.sequencer.node import Node
 from seriatim.sequencer.recovery.overrides import authenticated_skips, seal
-from seriatim.tools.journal.state import journal_state
+from seriatim.tools.commands.journal.state import journal_state
 from seriatim.venue.supervisor.cluster import SupervisedCluster
 from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, order, send_all, stamped
 from tests.cluster.cluster_help import WAL_BYTES, cluster_client, wait_executed, wait_queried

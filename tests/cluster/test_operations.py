@@ -26,7 +26,7 @@ from seriatim.cluster.status import cluster_status
 from seriatim.errors import ConfigError, NoAnswer, NodeFailed, OperationIncomplete, OperationRefused
 from seriatim.journal.format.layout import scan, segment_path
 from seriatim.journal.storage.claims import readers
-from seriatim.tools.journal.state import journal_state
+from seriatim.tools.commands.journal.state import journal_state
 from seriatim.tools.traders.python import PythonTrader
 from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.venue.supervisor.driver import supervised_driver

@@ -31,7 +31,7 @@ from seriatim.journal.maintenance.backup import backup
 from seriatim.journal.storage.bounds import journal_end, last_block
 from seriatim.journal.storage.wal import logged_blocks
 from seriatim.sequencer.node import Node
-from seriatim.tools.journal.state import journal_state
+from seriatim.tools.commands.journal.state import journal_state
 from seriatim.venue.supervisor.cluster import SupervisedCluster
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import COMMAND_HEADER, SMALL_SEGMENTS, instrument, order

@@ -17,11 +17,11 @@ from seriatim.cluster.settings.store import SettingsStore
 from seriatim.engine import LOGIC_VERSION, EventKind
 from seriatim.metrics.counters import node_counts
 from seriatim.recorder.event_log import examine
+from seriatim.tools.commands.journal.replicas import compare_replicas
 from seriatim.tools.drill.failover.attached.child import Child, Line
 from seriatim.tools.drill.failover.executions import read_trades, tally_traders
 from seriatim.tools.drill.journal_checker import check_events, read_history
 from seriatim.tools.drill.traders import Traders
-from seriatim.tools.journal.replicas import compare_replicas
 from seriatim.venue.supervisor.cluster import SupervisedCluster
 from seriatim.venue.supervisor.process import SupervisedProcess
 from seriatim.venue.supervisor.venue import SupervisedVenue

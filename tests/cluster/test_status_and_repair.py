@@ -18,8 +18,8 @@ from seriatim.journal.storage.claims import readers
 from seriatim.journal.storage.preallocation import discard
 from seriatim.sequencer.recovery.replay import remaining_blocks, replay
 from seriatim.sequencer.replica import Replica
-from seriatim.tools.cluster.status import show_status
-from seriatim.tools.journal.state import journal_state
+from seriatim.tools.commands.cluster.status import show_status
+from seriatim.tools.commands.journal.state import journal_state
 from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.venue.supervisor.helpers import free_port
 from tests.cluster.cluster_help import (

@@ -3,7 +3,7 @@
 import pytest
 
 from seriatim.cluster.status import summarize
-from seriatim.tools.cluster.status import show_status
+from seriatim.tools.commands.cluster.status import show_status
 from seriatim.tools.output.tables import console
 
 

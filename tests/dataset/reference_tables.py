@@ -13,7 +13,7 @@ from seriatim.engine import Side
 from seriatim.engine.reference.decoding import decode
 from seriatim.journal import JournalReader
 from seriatim.journal.format.block import Frame
-from seriatim.tools.journal.inspect import journal_info
+from seriatim.tools.commands.journal.inspect import journal_info
 from tests.golden.reference_replica import ReferenceReplica
 
 Row = dict[str, Any]

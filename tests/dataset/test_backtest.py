@@ -47,7 +47,7 @@ from seriatim.errors import ConfigError, InvalidMoment, NoAnswer
 from seriatim.journal import JournalError
 from seriatim.marketdata import AsyncReceiver
 from seriatim.schemas import CancelOn, Roles, SelfTradePrevention, Tick, TradeKind
-from seriatim.tools.journal.snapshot import write_snapshot
+from seriatim.tools.commands.journal.snapshot import write_snapshot
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.command_line import output_of
 from tests.dataset.imported import AAPL, DATA, ROOT, import_file, needs_data

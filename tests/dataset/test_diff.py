@@ -33,7 +33,7 @@ from seriatim.journal import EventLogMismatch
 from seriatim.recorder.event_log import Record, encode_record
 from seriatim.recorder.event_log.writer import record_entries
 from seriatim.schemas import Tick
-from seriatim.tools.journal.snapshot import write_snapshot
+from seriatim.tools.commands.journal.snapshot import write_snapshot
 from tests.command_line import error_of, output_of, run_main
 from tests.dataset import timed_journals as timed
 from tests.dataset.timed_journals import ELM, OAK, SECOND, Entry, scripted, write

@@ -19,9 +19,9 @@ from seriatim.engine.calendar_commands import AssignCalendar
 from seriatim.engine.calendars import Calendar
 from seriatim.errors import ConfigError, InvalidMoment
 from seriatim.schemas import OpenSession, Roles
-from seriatim.tools import book
-from seriatim.tools.book import journal_books
-from seriatim.tools.journal.report import report_command
+from seriatim.tools.commands import book
+from seriatim.tools.commands.book import journal_books
+from seriatim.tools.commands.journal.report import report_command
 from tests.dataset.timed_journals import ELM, Entry, entry, ns, opening, scripted, write
 
 ALWAYS_OPEN = Calendar("us", "America/New_York", {1: {time(): TradingPhase.CONTINUOUS}})

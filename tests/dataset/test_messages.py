@@ -16,7 +16,7 @@ from seriatim.engine import NewOrder, Side, command_body
 from seriatim.recorder.follow.commands import Commands
 from seriatim.recorder.ledger import LedgerReplica
 from seriatim.schemas import Publish, Roles, ServiceFailure, ServiceMark, ServiceState
-from seriatim.tools.journal.decode import CommandDecoder
+from seriatim.tools.commands.journal.decode import CommandDecoder
 from tests.command_line import output_of
 from tests.dataset.written_venue import INSTRUMENTS, WrittenVenue
 from tests.recorder.service_records import reserving

@@ -43,10 +43,10 @@ from seriatim.schemas import TradingPhase as Phase
 from seriatim.sequencer.recovery import snapshot_store
 from seriatim.sequencer.recovery.overrides import seal
 from seriatim.sequencer.replica import Replica
-from seriatim.tools.book import day_volume, journal_books
-from seriatim.tools.journal.snapshot import write_snapshot
-from seriatim.tools.journal.state import journal_state
-from seriatim.tools.options.market_source import past_books
+from seriatim.tools.commands.book import day_volume, journal_books
+from seriatim.tools.commands.journal.snapshot import write_snapshot
+from seriatim.tools.commands.journal.state import journal_state
+from seriatim.tools.commands.market_source import past_books
 from seriatim.tools.output import progress
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.command_line import error_of, output_of

@@ -9,7 +9,7 @@ import pytest
 
 from seriatim import open_journal, schemas
 from seriatim.engine import BustTrade, CancelOrder, NewOrder, RejectReason, ReplaceOrder, Side
-from seriatim.tools.journal.snapshot import write_snapshot
+from seriatim.tools.commands.journal.snapshot import write_snapshot
 from tests.dataset.written_venue import INSTRUMENTS, WrittenVenue
 from tests.gateways.deployment import BUY, order, request
 from tests.gateways.http_venue import http_venue

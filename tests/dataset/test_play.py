@@ -18,7 +18,7 @@ from seriatim.dataset.playing.playback import Playback
 from seriatim.dataset.source import JournalRange
 from seriatim.engine import EventKind, Instrument, NewOrder, ReplaceOrder, ReportTrade, Side, TradeKind
 from seriatim.recorder.replica import RecordingReplica
-from seriatim.tools.journal.snapshot import write_snapshot
+from seriatim.tools.commands.journal.snapshot import write_snapshot
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.command_line import SERIATIM, error_of, output_of
 from tests.dataset.exchange_model import OPEN_NS, as_itch, itch_add, random_day

@@ -23,7 +23,7 @@ from seriatim.engine import (
     tenant_owner,
 )
 from seriatim.journal import JournalReader
-from seriatim.tools.journal.snapshot import write_snapshot
+from seriatim.tools.commands.journal.snapshot import write_snapshot
 from tests.command_line import output_of
 from tests.dataset.funded_venue import (
     DECIMALS,

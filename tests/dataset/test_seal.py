@@ -27,10 +27,10 @@ from seriatim.journal.storage.segment import Segment
 from seriatim.recorder.ledger import LedgerReplica
 from seriatim.schemas import SCHEMA, NewOrder
 from seriatim.schemas.dynamic import bundled_ir
+from seriatim.tools.commands.journal.decode import CommandDecoder
+from seriatim.tools.commands.journal.snapshot import write_snapshot
+from seriatim.tools.commands.journal.state import journal_state
 from seriatim.tools.drill.damage.originals import LAYOUTS, SEGMENT_BYTES, make_original, open_writer, write_files
-from seriatim.tools.journal.decode import CommandDecoder
-from seriatim.tools.journal.snapshot import write_snapshot
-from seriatim.tools.journal.state import journal_state
 from tests.command_line import error_of, output_of, run_main
 from tests.dataset.written_venue import INSTRUMENTS, WrittenVenue
 from tests.files import file_contents

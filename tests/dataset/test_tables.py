@@ -29,7 +29,7 @@ from seriatim.engine import (
 from seriatim.errors import ConfigError
 from seriatim.journal.format.layout import scan
 from seriatim.sequencer.replica import Replica
-from seriatim.tools.journal.snapshot import write_snapshot
+from seriatim.tools.commands.journal.snapshot import write_snapshot
 from tests.dataset.reference_tables import ReferenceTables, name
 from tests.dataset.written_venue import INSTRUMENTS, START_NS, WrittenVenue, as_fix, write_random_venue
 from tests.golden.test_golden import KEY, NAMES, unpacked

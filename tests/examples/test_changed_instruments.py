@@ -15,9 +15,9 @@ from seriatim.engine import AmendInstrument, BustTrade, DelistInstrument, NewOrd
 from seriatim.journal import JournalReader
 from seriatim.marketdata import MarketReplica
 from seriatim.marketdata.journal_books import FEED, books_of
-from seriatim.tools.admin.instrument_names import BySymbol
-from seriatim.tools.book import journal_books
-from seriatim.tools.options.market_source import Selection
+from seriatim.tools.commands.admin.instrument_names import BySymbol
+from seriatim.tools.commands.book import journal_books
+from seriatim.tools.commands.market_source import Selection
 from tests.dataset.scripted_day import OAK, OPERATOR, Script
 from tests.gateways.http_venue import KEYS
 from tests.gateways.market_venue import market

@@ -18,7 +18,7 @@ from seriatim import Client
 from seriatim.auth.keys import write_key
 from seriatim.engine import COMMAND, CommandKind, EventKind, OrdType, Side, TimeInForce
 from seriatim.schemas import OutcomeKind, RefusalReason, RejectReason
-from seriatim.tools.keygen import write_tls_files
+from seriatim.tools.commands.keygen import write_tls_files
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import instrument, order, small_node, suspended

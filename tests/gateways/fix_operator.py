@@ -2,7 +2,7 @@
 
 from click.testing import CliRunner
 
-from seriatim.tools.admin.fix_session import command
+from seriatim.tools.commands.admin.fix_session import command
 
 
 def fix_session(aeron_dir: str, *arguments: object) -> str:

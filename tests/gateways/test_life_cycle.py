@@ -9,7 +9,7 @@ import pytest
 from click.testing import CliRunner
 
 from seriatim.gateways.fix.client import FixClient
-from seriatim.tools import admin as admin_commands
+from seriatim.tools.commands import admin as admin_commands
 from seriatim.venue.supervisor.helpers import free_port
 from tests.gateways.deployment import SELL, order, request
 from tests.gateways.market_venue import MarketVenue, market

@@ -67,8 +67,8 @@ from seriatim.schemas import (
     Side,
     TimeInForce,
 )
-from seriatim.tools.journal.snapshot import write_snapshot
-from seriatim.tools.journal.state import journal_state
+from seriatim.tools.commands.journal.snapshot import write_snapshot
+from seriatim.tools.commands.journal.state import journal_state
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.cluster.cluster_help import new_cluster
 from tests.cluster.cluster_help import trade as trade_at_cluster

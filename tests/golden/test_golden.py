@@ -40,10 +40,10 @@ from seriatim.schemas import SCHEMA, Command
 from seriatim.schemas.dynamic import bundled_ir
 from seriatim.schemas.ir import is_same_schema
 from seriatim.sequencer.settings import venue_settings
+from seriatim.tools.commands.journal.inspect import journal_info
+from seriatim.tools.commands.journal.snapshot import write_snapshot
+from seriatim.tools.commands.journal.state import journal_state, replayed_journal
 from seriatim.tools.drill.coverage import packed_blocks
-from seriatim.tools.journal.inspect import journal_info
-from seriatim.tools.journal.snapshot import write_snapshot
-from seriatim.tools.journal.state import journal_state, replayed_journal
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.engine.differential import sections_of
 from tests.golden.reference_replica import ReferenceReplica

@@ -13,7 +13,7 @@ from seriatim.cluster.config import load_cluster
 from seriatim.engine import Side
 from seriatim.journal.maintenance.backup import backup
 from seriatim.marketdata import UPDATE, Receiver, UpdateKind
-from seriatim.tools.journal.restore import restore
+from seriatim.tools.commands.journal.restore import restore
 from seriatim.venue.supervisor.process import SupervisedProcess
 from seriatim.venue.supervisor.venue import SupervisedVenue
 from tests.bus.bus_help import SMALL_SEGMENTS, instrument

@@ -12,7 +12,7 @@ from seriatim._transport.drivers import start_driver
 from seriatim.aeron import DriverActiveError, MediaDriver, is_driver_active
 from seriatim.auth.keys import write_key
 from seriatim.engine import EventKind
-from seriatim.tools.keygen import write_tls_files
+from seriatim.tools.commands.keygen import write_tls_files
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import instrument, small_node, suspended

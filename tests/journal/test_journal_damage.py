@@ -11,8 +11,8 @@ from seriatim.journal import JournalDamaged, JournalError, JournalReader, Meta, 
 from seriatim.journal.format.layout import RUNNING_NAME, lock_path, scan, segment_path
 from seriatim.journal.storage.meta import create_meta
 from seriatim.journal.storage.meta_pages import used_bytes
-from seriatim.tools.journal.inspect import journal_info
-from seriatim.tools.journal.state import journal_state
+from seriatim.tools.commands.journal.inspect import journal_info
+from seriatim.tools.commands.journal.state import journal_state
 from tests.files import flip
 from tests.journal.journal_chain import SEGMENT_BYTES, open_writer, write_blocks
 

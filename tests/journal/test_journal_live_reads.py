@@ -19,7 +19,7 @@ from seriatim.journal.member import read_stored
 from seriatim.journal.storage.lock import WriterLock, truncating
 from seriatim.journal.storage.preallocation import discard
 from seriatim.journal.storage.segment import Segment
-from seriatim.tools.journal.inspect import journal_info
+from seriatim.tools.commands.journal.inspect import journal_info
 from tests.journal.journal_chain import crash_copy, fill, open_writer, wal_writer, write_blocks
 
 LOCK_HEADER_BYTES = 64

@@ -25,7 +25,7 @@ from seriatim.journal.maintenance.salvage import salvage_copy
 from seriatim.journal.storage.preallocation import adopt, discard
 from seriatim.journal.storage.segment import Segment
 from seriatim.journal.storage.wal import PAGE_BYTES
-from seriatim.tools.journal.inspect import journal_info
+from seriatim.tools.commands.journal.inspect import journal_info
 from tests.command_line import output_of
 from tests.files import file_contents
 from tests.journal.journal_chain import LARGE, crash_copy, fill, indices, open_writer, wal_writer, write_blocks

@@ -31,8 +31,8 @@ from seriatim.journal.storage.preallocation import discard
 from seriatim.journal.storage.wal import recoverable_wal
 from seriatim.journal.system.inotify import DirectoryWatch
 from seriatim.sequencer.node import Node
+from seriatim.tools.commands.journal.inspect import journal_info
 from seriatim.tools.drill.damage.member_wal import HEADER_BYTES
-from seriatim.tools.journal.inspect import journal_info
 from tests.journal.journal_chain import chain, crash_copy, fill, indices, open_writer, read_all
 from tests.journal.member_wal import MemberWal
 

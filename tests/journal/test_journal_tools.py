@@ -8,7 +8,7 @@ import pytest
 from rich.console import Console
 
 from seriatim.journal import NotAJournal
-from seriatim.tools.journal.inspect import journal_info, show_info
+from seriatim.tools.commands.journal.inspect import journal_info, show_info
 from tests.journal.journal_chain import open_writer, write_blocks
 
 

@@ -16,7 +16,7 @@ from seriatim.journal.maintenance.backup import backup
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.journal.storage.segment import Segment
 from seriatim.journal.storage.wal import OVERWRITTEN, PAGE_BYTES, read_wal
-from seriatim.tools.journal.inspect import journal_info
+from seriatim.tools.commands.journal.inspect import journal_info
 from tests.files import open_files
 from tests.journal.journal_chain import (
     LARGE,

@@ -18,7 +18,7 @@ from seriatim.cluster.config import load_cluster
 from seriatim.journal import Meta, NotAJournal, verify
 from seriatim.journal.maintenance.staging import Staging
 from seriatim.journal.storage.bounds import journal_end
-from seriatim.tools.journal.restore import restore
+from seriatim.tools.commands.journal.restore import restore
 from tests.cluster.cluster_help import WAL_BYTES
 from tests.cluster.conversion_crashes import CRASH_EXIT_CODE, crash_before, in_child
 from tests.cluster.test_from_journal import ROOT, run_node

@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 
 from seriatim.journal.storage.claims import Claim, readers
+from seriatim.tools.commands.journal.snapshot import write_snapshot
 from seriatim.tools.drill.coverage import filled_segments
-from seriatim.tools.journal.snapshot import write_snapshot
 from tests.recorder.recorder_help import make_journal, record_once
 
 

@@ -36,8 +36,8 @@ from seriatim.recorder.replay import session as replay_session
 from seriatim.recorder.venue_state import venue_state
 from seriatim.schemas import CancelOrder, Challenge, Roles, Side, decode
 from seriatim.sequencer.replica import Replica
-from seriatim.tools.journal.restore import restore
-from seriatim.tools.journal.snapshot import write_snapshot
+from seriatim.tools.commands.journal.restore import restore
+from seriatim.tools.commands.journal.snapshot import write_snapshot
 from tests.bus.bus_help import MID_TICKS, flow, instrument, order, send_all
 from tests.files import flip_all
 from tests.recorder.checkpoint_model import Checkpoint, replayed

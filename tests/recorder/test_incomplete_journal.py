@@ -21,8 +21,8 @@ from seriatim.marketdata import JournalBooks, Publisher, PublisherConfig
 from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.event_log.claim import LogClaim
 from seriatim.recorder.recorder import Recorder
-from seriatim.tools import admin, book, journal, trades
-from seriatim.tools.journal.inspect import journal_info
+from seriatim.tools.commands import admin, book, journal, trades
+from seriatim.tools.commands.journal.inspect import journal_info
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, instrument
 from tests.files import file_contents

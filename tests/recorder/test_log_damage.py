@@ -24,7 +24,7 @@ from seriatim.recorder.event_log.checkpoints import session_checkpoint, session_
 from seriatim.recorder.event_log.entries import SegmentFile
 from seriatim.recorder.event_log.layout import segments
 from seriatim.recorder.event_log.reader import CommittedLog
-from seriatim.tools.journal.snapshot import write_snapshot
+from seriatim.tools.commands.journal.snapshot import write_snapshot
 from tests.files import file_contents, flip
 from tests.recorder.recorder_help import caught_up, damage_segment, logged, make_journal, record_once, remove_segments
 from tests.tiers import short_and_long

@@ -22,8 +22,8 @@ from seriatim.marketdata import Publisher, PublisherConfig
 from seriatim.marketdata.public_log import PublicLog
 from seriatim.recorder import Recorder
 from seriatim.recorder.truncation.truncate import truncate
-from seriatim.tools.journal.restore import restore
-from seriatim.tools.journal.snapshot import write_snapshot
+from seriatim.tools.commands.journal.restore import restore
+from seriatim.tools.commands.journal.snapshot import write_snapshot
 from tests.bus.bus_help import replayed
 from tests.cluster.cluster_help import WAL_BYTES
 from tests.command_line import output_of

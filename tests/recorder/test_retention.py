@@ -41,10 +41,10 @@ from seriatim.sequencer.node.retention import RetentionSettings
 from seriatim.sequencer.recovery.snapshot_store import loadable_snapshots, restore_replica
 from seriatim.sinks.parquet import ParquetStore
 from seriatim.sinks.store import StoreUnavailable
-from seriatim.tools.journal.snapshot import write_snapshot
-from seriatim.tools.metrics import CounterCollector
+from seriatim.tools.commands.journal.snapshot import write_snapshot
+from seriatim.tools.commands.metrics import CounterCollector
+from seriatim.tools.commands.top import view
 from seriatim.tools.output.tables import console
-from seriatim.tools.top import view
 from seriatim.venue.plan import plan_components
 from seriatim.venue.settings_files import api_key
 from seriatim.venue.supervisor.venue import SupervisedVenue

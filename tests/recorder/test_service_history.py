@@ -26,8 +26,8 @@ from seriatim.recorder.truncation import service_claims as claims_module
 from seriatim.recorder.truncation import truncate as truncate_module
 from seriatim.recorder.truncation.service_claims import GRACE_S, ServiceClaims
 from seriatim.recorder.truncation.truncate import truncate
-from seriatim.tools.journal.restore import restore
-from seriatim.tools.journal.snapshot import write_snapshot
+from seriatim.tools.commands.journal.restore import restore
+from seriatim.tools.commands.journal.snapshot import write_snapshot
 from tests.bus.bus_help import flow, instrument, send_all
 from tests.recorder import service_records as records
 from tests.recorder.recorder_help import node_without_ticks, run_journal, running, short_segments

@@ -27,7 +27,7 @@ from seriatim.recorder.replay.session_source import SessionSource
 from seriatim.recorder.truncation.truncate import truncate
 from seriatim.schemas import Boolean, FollowEnd, Roles, SetNumbers, Side
 from seriatim.sequencer.service.quota import SendQuota
-from seriatim.tools.journal.snapshot import write_snapshot
+from seriatim.tools.commands.journal.snapshot import write_snapshot
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, order
 from tests.files import flip_all

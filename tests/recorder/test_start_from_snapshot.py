@@ -10,8 +10,8 @@ import pytest
 from seriatim.client import Client
 from seriatim.journal.format.layout import scan, snapshot_path
 from seriatim.recorder.event_log import EventLog
-from seriatim.tools.journal.snapshot import write_snapshot
-from seriatim.tools.journal.state import journal_state
+from seriatim.tools.commands.journal.snapshot import write_snapshot
+from seriatim.tools.commands.journal.state import journal_state
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, send_all
 from tests.files import flip

@@ -24,7 +24,7 @@ from seriatim.recorder.event_log import EventLog, examine, statement_reader
 from seriatim.recorder.event_log.layout import STATEMENT_HEADS, STATEMENTS, segments, write_start
 from seriatim.recorder.event_log.statement_index import StatementIndex
 from seriatim.recorder.event_log.statement_reader import StatementReader
-from seriatim.tools.journal.snapshot import write_snapshot
+from seriatim.tools.commands.journal.snapshot import write_snapshot
 from tests.dataset import written_venue
 from tests.dataset.test_tables import rows_of
 from tests.files import flip_all

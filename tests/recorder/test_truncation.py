@@ -21,8 +21,8 @@ from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.follow import follow
 from seriatim.recorder.truncation import truncate as truncation
 from seriatim.recorder.truncation.truncate import truncate
-from seriatim.tools.journal import command as journal_commands
-from seriatim.tools.journal.state import journal_state
+from seriatim.tools.commands.journal import command as journal_commands
+from seriatim.tools.commands.journal.state import journal_state
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, has_logged
 from tests.command_line import error_of, output_of, run_main

@@ -8,7 +8,7 @@ import click
 import pytest
 from click.testing import CliRunner
 
-from seriatim.tools.admin import command
+from seriatim.tools.commands.admin import command
 from seriatim.tools.main import cli
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.waiting import wait_for

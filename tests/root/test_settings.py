@@ -19,7 +19,7 @@ from seriatim.gateways.http.keys import ApiKey
 from seriatim.gateways.settings import Tls
 from seriatim.marketdata.settings import PublisherConfig
 from seriatim.schemas import Roles
-from seriatim.tools import recorder
+from seriatim.tools.commands import recorder
 
 KEY = f'[key.desk]\nhash = "{"0" * 64}"\n'
 CONFIGS = [

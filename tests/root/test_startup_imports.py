@@ -41,7 +41,7 @@ def test_the_node_and_journal_tools_import_no_heavy_modules(tmp_path: Path):
     assert not node_modules & HEAVY
 
     info_modules = loaded_by("seriatim", "journal", "info", venue.journal)
-    assert "seriatim.tools.journal.inspect" in info_modules
+    assert "seriatim.tools.commands.journal.inspect" in info_modules
     assert not info_modules & (HEAVY - {"pygments", "rich"})  # it prints a table
 
     fix_client_modules = loaded_by("seriatim", "fix", "--help")

@@ -13,7 +13,7 @@ from seriatim.auth.keys import write_key
 from seriatim.client import fetch_instruments
 from seriatim.cluster.clients import venue_config
 from seriatim.errors import ConfigError
-from seriatim.tools.metrics import CounterCollector
+from seriatim.tools.commands.metrics import CounterCollector
 from seriatim.tools.options.venue_file import command_named
 from seriatim.venue.file import read_venue_file
 from seriatim.venue.supervisor.driver import fresh_aeron_dir

@@ -21,7 +21,7 @@ from numpy.random import rand as imported_rand
 
 from seriatim.errors import NotSimulated
 from seriatim.simulator import SimulatedVenue
-from seriatim.tools.journal.backtest_program import run_program
+from seriatim.tools.commands.journal.backtest_program import run_program
 
 BIT_GENERATORS = np.random.MT19937, np.random.PCG64, np.random.PCG64DXSM, np.random.Philox, np.random.SFC64
 UNSEEDED = {

@@ -26,7 +26,7 @@ from seriatim.sinks.postgres_connection import connect, transaction, translated_
 from seriatim.sinks.runner import run_sink
 from seriatim.sinks.source import LocalSource, journal_id_of
 from seriatim.sinks.store import Checkpoint, StoreUnavailable
-from seriatim.tools.journal.snapshot import write_snapshot
+from seriatim.tools.commands.journal.snapshot import write_snapshot
 from tests.dataset.written_venue import OPERATOR
 from tests.recorder.recorder_help import recording, remove_segments
 from tests.recorder.tail_venue import LosingRecorder

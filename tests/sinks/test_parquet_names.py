@@ -15,7 +15,7 @@ from seriatim.sinks.cluster_source import ClusterRecorders
 from seriatim.sinks.parquet import ParquetStore
 from seriatim.sinks.runner import run_sink
 from seriatim.sinks.source import journal_id_of
-from seriatim.tools.journal.snapshot import write_snapshot
+from seriatim.tools.commands.journal.snapshot import write_snapshot
 from tests.bus.bus_help import run_command
 from tests.dataset.written_venue import INSTRUMENTS, WrittenVenue, as_fix, write_random_venue
 from tests.recorder.recorder_help import recording

@@ -85,6 +85,16 @@ def test_each_subpackage_imports_only_its_allowed_dependencies():
     assert [pair for pair in internal_imports if not is_allowed(*pair)] == []
 
 
+def test_the_operators_commands_import_no_benchmark_drill_or_test_support():
+    operators = tuple(f"tools/{name}" for name in ("commands/", "options/", "output/", "forking.py", "groups.py"))
+    used = {
+        name.split(".")[2]
+        for path, name in PRODUCT_IMPORTS
+        if path.startswith(operators) and name.startswith("seriatim.tools.")
+    }
+    assert used == {"commands", "forking", "groups", "main", "options", "output"}
+
+
 def test_parts_are_imported_by_their_full_name():
     """A bare `engine` resolves by accident in a checkout, and a relative import hides the dependency."""
     folders = {path.split("/")[0] for path in PRODUCT}

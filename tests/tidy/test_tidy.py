@@ -10,7 +10,7 @@ import click
 from repository import LOCKS, ROOT, statements, syntax_tree, text, tracked, written
 
 from seriatim.schemas import TEMPLATES, generate
-from seriatim.tools.main import COMMANDS
+from seriatim.tools.main import COMMANDS, cli, module_of
 
 LINE_WIDTH = 120
 FUNCTION_LINES_MAX = 70
@@ -107,13 +107,21 @@ def test_lock_files_hold_no_download_addresses():
 
 
 def test_every_command_has_help_with_examples():
-    commands = [importlib.import_module(f"seriatim.tools.{name}").command for name in COMMANDS]
+    commands = [importlib.import_module(module_of(name)).command for name in COMMANDS]
     for leaf in (leaf for command in commands for leaf in leaves(command)):
         assert leaf.help, leaf.name
         assert re.search(r"Examples?:", leaf.help), f"{leaf.name} shows no example"
         options = [option for option in leaf.params if isinstance(option, click.Option)]
         assert all(option.help for option in options), f"an option of {leaf.name} has no help"
         assert any("--json" in option.opts for option in options), f"{leaf.name} has no --json"
+
+
+def test_every_command_is_listed_once_in_the_help_of_its_group():
+    groups = [cli, *(importlib.import_module(module_of(name)).command for name in COMMANDS)]
+    for group in (group for group in groups if isinstance(group, click.Group)):
+        listed = group.list_commands(click.Context(group))
+        assert len(listed) == len(set(listed)), group.name
+        assert set(group.commands) <= set(listed), group.name
 
 
 def leaves(command: click.Command) -> list[click.Command]:

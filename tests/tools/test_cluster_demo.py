@@ -6,10 +6,10 @@ from typing import Any
 
 import pytest
 
+from seriatim.tools.commands.journal.state import journal_state
 from seriatim.tools.demo.cli import verdicts_of
 from seriatim.tools.demo.proof import verify_cluster
 from seriatim.tools.drill.journal_checker import read_history
-from seriatim.tools.journal.state import journal_state
 from seriatim.tools.output.labels import field_rows
 from tests.command_line import error_of, run_process
 

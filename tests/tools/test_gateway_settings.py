@@ -10,7 +10,7 @@ import pytest
 
 from seriatim.errors import ConfigError
 from seriatim.gateways.fix.client import FixClient
-from seriatim.tools.up import check_key_listed
+from seriatim.tools.commands.up import check_key_listed
 from seriatim.venue.plan import fix_options, http_options
 from seriatim.venue.settings_files import api_key
 from tests.command_line import SERIATIM

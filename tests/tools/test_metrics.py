@@ -13,7 +13,7 @@ from seriatim.aeron import Aeron
 from seriatim.client import Client
 from seriatim.journal import Meta
 from seriatim.metrics.counters import NODE
-from seriatim.tools.metrics import CounterCollector, readiness
+from seriatim.tools.commands.metrics import CounterCollector, readiness
 from seriatim.venue.supervisor.driver import supervised_driver
 from seriatim.venue.supervisor.helpers import free_port, freeze
 from seriatim.venue.supervisor.process import SupervisedProcess

@@ -50,7 +50,7 @@ def test_keyed_lines_are_published_once_however_they_are_read(node: SupervisedNo
     monkeypatch.setattr("sys.stdin", TextIOWrapper(BytesIO(b"first\n\n" + bytes(16_001))))
     assert "16000 bytes: split it, or publish a reference. Messages published: 2," in error_of(*arguments)
     monkeypatch.setattr("sys.stdin", TextIOWrapper(BytesIO(b"first\n\n\xff\nlast")))
-    monkeypatch.setattr("seriatim.tools.publish.READ_BYTES", 3)
+    monkeypatch.setattr("seriatim.tools.commands.publish.READ_BYTES", 3)
     result, messages = json.loads(output_of(*arguments)), logged(node, "lines")
     assert list(messages.values()) == [b"first", b"", b"\xff", b"last"]
     assert result == {"topic": "lines", "published": 4, "last_seq": max(messages)}

@@ -12,7 +12,7 @@ import pytest
 
 from seriatim._common.log import Log
 from seriatim.gateways.tenant_funds import STRANDED
-from seriatim.tools.output.components import exit_line, supervise
+from seriatim.tools.commands.up_status import exit_line, supervise
 from seriatim.venue.components import Component
 from seriatim.venue.log_relay import (
     KINDS_MAX,

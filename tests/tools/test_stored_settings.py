@@ -15,7 +15,7 @@ from seriatim.cluster.settings.store import SettingsStore
 from seriatim.errors import ConfigError
 from seriatim.gateways.http.keys import hash_of
 from seriatim.schemas import Roles
-from seriatim.tools.up import compose
+from seriatim.tools.commands.up import compose
 from seriatim.venue.running import RunningVenue
 
 KEY = b"a binary key \xff\r"

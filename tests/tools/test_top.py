@@ -10,7 +10,7 @@ import pytest
 from seriatim.client import Client
 from seriatim.metrics._activity import Activity
 from seriatim.metrics.counters import Count, counts, percentile_ns
-from seriatim.tools.metrics import readiness
+from seriatim.tools.commands.metrics import readiness
 from seriatim.venue.supervisor.services import RecorderProcess
 from tests.bus.bus_help import instrument, order, small_node
 from tests.cluster.cluster_help import followers, new_cluster

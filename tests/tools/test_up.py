@@ -22,7 +22,7 @@ from seriatim.errors import ConfigError, NodeFailed
 from seriatim.gateways.fix.client import FixClient
 from seriatim.metrics._activity import Activity
 from seriatim.metrics.counters import node_counts
-from seriatim.tools.output.components import supervise
+from seriatim.tools.commands.up_status import supervise
 from seriatim.venue.components import STOP_TIMEOUT_S, Component, stop_component
 from seriatim.venue.local_cluster import LeaderActivity, open_cluster
 from seriatim.venue.plan import plan_components

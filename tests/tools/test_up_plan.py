@@ -11,8 +11,8 @@ from rich.live import Live
 
 from seriatim.errors import ConfigError
 from seriatim.metrics._activity import Activity
-from seriatim.tools.output.components import LiveView
-from seriatim.tools.up import compose
+from seriatim.tools.commands.up import compose
+from seriatim.tools.commands.up_status import LiveView
 from seriatim.venue.plan import _is_new_venue
 from seriatim.venue.running import RunningVenue
 

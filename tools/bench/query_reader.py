@@ -75,7 +75,7 @@ def command(*arguments: object) -> Metrics:
     """Time a subcommand of `seriatim journal`, with its imports. Its output is written to the null device."""
 
     def run() -> None:
-        from seriatim.tools.journal import command  # noqa: PLC0415 - part of the measurement
+        from seriatim.tools.commands.journal import command  # noqa: PLC0415 - part of the measurement
 
         command.main(list(map(str, arguments)), standalone_mode=False)
 

@@ -14,8 +14,8 @@ from seriatim.journal.storage.bounds import journal_end
 from seriatim.tools.bench.load import INSTRUMENT, CyclicFlow, fill_book, load, terms, trading, turnover
 from seriatim.tools.bench.machine import machine
 from seriatim.tools.bench.options import RESTING_MAX, benchmark
-from seriatim.tools.journal.snapshot import write_snapshot
-from seriatim.tools.journal.state import journal_state
+from seriatim.tools.commands.journal.snapshot import write_snapshot
+from seriatim.tools.commands.journal.state import journal_state
 from seriatim.tools.options.param_types import Integer
 from seriatim.tools.options.shared import option
 from seriatim.tools.output import progress

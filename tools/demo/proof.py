@@ -12,7 +12,7 @@ from seriatim.journal.storage.meta_pages import used_bytes
 from seriatim.recorder.replica import RecordingReplica
 from seriatim.sequencer.recovery.replay import remaining_blocks, replay
 from seriatim.sequencer.replica import Replica
-from seriatim.tools.journal.replicas import compare_replicas
+from seriatim.tools.commands.journal.replicas import compare_replicas
 
 
 def journal_bytes(journal: Path) -> int:

@@ -19,10 +19,10 @@ from seriatim.cluster.admin.init import init_cluster
 from seriatim.cluster.clients import venue_config
 from seriatim.errors import SeriatimError
 from seriatim.journal import JournalReader
+from seriatim.tools.commands.journal.replicas import compare_replicas
 from seriatim.tools.drill.disk import Disk
 from seriatim.tools.drill.power import BATCHES, ERRORS_SHOWN, RESPONSE_TIMEOUT_S, tracing_environment, trade
 from seriatim.tools.drill.trace import Acknowledgements, RecordKind, TraceRecord, read_trace
-from seriatim.tools.journal.replicas import compare_replicas
 from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.venue.supervisor.venue import SupervisedVenue
 

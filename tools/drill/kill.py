@@ -20,12 +20,12 @@ from seriatim.config import IPC
 from seriatim.journal.format.layout import scan
 from seriatim.journal.maintenance.backup import backup
 from seriatim.journal.storage.bounds import journal_start
+from seriatim.tools.commands.journal.state import journal_state
 from seriatim.tools.drill.coverage import await_truncated, filled_segments, packed_blocks
 from seriatim.tools.drill.event_record import REPEATED_FLAG
 from seriatim.tools.drill.journal_checker import JournalHistory, check_events, read_history
 from seriatim.tools.drill.options import drill, drill_folder
 from seriatim.tools.drill.traders import RESPONSE_TIMEOUT_S, Traders
-from seriatim.tools.journal.state import journal_state
 from seriatim.tools.options.param_types import Integer, Number
 from seriatim.tools.options.shared import option
 from seriatim.tools.output import progress

@@ -5,6 +5,7 @@ from typing import Any
 
 import click
 
+from seriatim.tools.main import module_of
 from seriatim.tools.options.retention import retention_options
 from seriatim.tools.options.shared import nodes_option, option
 
@@ -20,4 +21,4 @@ def _top_level(**_: Any) -> None:
 
 def command_named(name: str) -> click.Command:
     """The command for `read_venue_file`. It is imported on demand, because each takes long to load."""
-    return _top_level if name == "up" else import_module(f"seriatim.tools.{name}").command
+    return _top_level if name == "up" else import_module(module_of(name)).command

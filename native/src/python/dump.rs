@@ -13,7 +13,7 @@ use sequencer_io::error::{Code, Error};
 use std::collections::BTreeSet;
 use std::sync::Mutex;
 
-/// The fields of `FieldLayout` in `tools/journal/layouts.py`, in its order.
+/// The fields of `FieldLayout` in `tools/commands/journal/layouts.py`, in its order.
 type FieldLayout = (String, usize, usize, String, Option<u64>, Vec<Option<String>>);
 
 fn field((prefix, offset, size, encoding, null, choices): FieldLayout) -> PyResult<Field> {

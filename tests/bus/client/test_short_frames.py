@@ -17,7 +17,7 @@ from seriatim.config import INGRESS_STREAM, IPC
 from seriatim.gateways.grpc.outstanding import frame_offsets
 from seriatim.journal.format.block import crc32c
 from seriatim.schemas import Accepted, Command, Event, Filled, Heartbeat, SessionOpened, Side, decode
-from seriatim.tools.keygen import write_tls_files
+from seriatim.tools.commands.keygen import write_tls_files
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.node import UDP_INGRESS, SupervisedNode
 from seriatim.venue.supervisor.process import SupervisedProcess

@@ -16,7 +16,7 @@ from seriatim.client._instruments import instruments
 from seriatim.engine import Engine, EventKind
 from seriatim.marketdata import Receiver
 from seriatim.recorder.follow import Follower, follow
-from seriatim.tools.keygen import write_tls_files
+from seriatim.tools.commands.keygen import write_tls_files
 from seriatim.tools.network.namespaces import Network
 from seriatim.venue.supervisor.node import SupervisedNode
 from seriatim.venue.supervisor.services import PublisherProcess, RecorderProcess

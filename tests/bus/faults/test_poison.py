@@ -22,8 +22,8 @@ from seriatim.errors import NodeFailed, OutcomeUnknown, OverrideRefused
 from seriatim.journal import Meta
 from seriatim.schemas import RejectReason
 from seriatim.sequencer.recovery.overrides import seal
-from seriatim.tools.journal.inspect import journal_info
-from seriatim.tools.journal.state import journal_state
+from seriatim.tools.commands.journal.inspect import journal_info
+from seriatim.tools.commands.journal.state import journal_state
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, instrument, numbers_by_session, order, popen, stamped, suspended
 from tests.waiting import TIMEOUT_S

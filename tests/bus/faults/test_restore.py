@@ -22,7 +22,7 @@ from seriatim.journal.storage.meta import Meta
 from seriatim.journal.storage.tail import PAGE_BYTES
 from seriatim.recorder.event_log import EventLogWriter
 from seriatim.schemas import Side
-from seriatim.tools.journal.restore import restore
+from seriatim.tools.commands.journal.restore import restore
 from tests.bus.bus_help import instrument, order, replayed, run_command, small_config
 from tests.command_line import run_main
 from tests.golden.reference_replica import ReferenceReplica

@@ -19,7 +19,7 @@ from seriatim.journal.maintenance.backup import backup
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.sequencer.recovery.clock_check import iso_time
 from seriatim.sequencer.replica import State
-from seriatim.tools.journal.restore import restore
+from seriatim.tools.commands.journal.restore import restore
 from tests.bus.bus_help import replayed, small_config, small_node
 from tests.clock_that_steps import needs_libfaketime, shifted
 from tests.cluster.cluster_help import new_cluster, trade, wait_executed

@@ -18,7 +18,7 @@ from seriatim.engine import EventKind
 from seriatim.sequencer.node import Node
 from seriatim.sequencer.node.resources import NodeResources
 from seriatim.tools.main import COMMANDS as TOP_LEVEL_COMMANDS
-from seriatim.tools.main import cli
+from seriatim.tools.main import cli, module_of
 from tests.bus.bus_help import (
     NO_IDLE_TICKS_NS,
     SMALL_SEGMENTS,
@@ -102,7 +102,7 @@ def test_listing_the_commands_imports_none_of_them():
         "numpy",
         "seriatim._native",
         "seriatim.engine",
-        *(f"seriatim.tools.{name}" for name in TOP_LEVEL_COMMANDS),
+        *map(module_of, TOP_LEVEL_COMMANDS),
     }
 
 

@@ -16,9 +16,9 @@ from seriatim.journal.format.layout import scan
 from seriatim.journal.storage.segment import Segment
 from seriatim.schemas import SCHEMA, Command, Durability, OpenEpoch, RejectReason
 from seriatim.schemas.dynamic import bundled_ir
+from seriatim.tools.commands.journal.inspect import journal_info
+from seriatim.tools.commands.journal.state import journal_state
 from seriatim.tools.drill.coverage import packed_blocks
-from seriatim.tools.journal.inspect import journal_info
-from seriatim.tools.journal.state import journal_state
 from seriatim.venue.supervisor.node import UDP_INGRESS
 from tests.bus.bus_help import flow, instrument, order, send_all, small_node
 from tests.waiting import TIMEOUT_S

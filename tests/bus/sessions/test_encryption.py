@@ -25,7 +25,7 @@ from seriatim.engine import EventKind
 from seriatim.errors import ConfigError, Disconnected
 from seriatim.gateways.fix.client import FixClient
 from seriatim.recorder.follow import Follower, follow
-from seriatim.tools.keygen import write_tls_files
+from seriatim.tools.commands.keygen import write_tls_files
 from seriatim.tools.options.venue_file import command_named
 from seriatim.venue.file import read_venue_file
 from seriatim.venue.settings_files import create_keys, settings_files

@@ -15,7 +15,7 @@ from seriatim.engine import EventKind, NewOrder, SetNumbers, Side, command_body
 from seriatim.errors import ConfigError
 from seriatim.metrics.counters import counts
 from seriatim.schemas import RejectReason
-from seriatim.tools.journal.snapshot import write_snapshot
+from seriatim.tools.commands.journal.snapshot import write_snapshot
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import counters, instrument, replayed, small_node
 from tests.waiting import TIMEOUT_S, wait_for

@@ -22,7 +22,7 @@ from seriatim.engine import (
 from seriatim.errors import ConfigError, LogonRefused
 from seriatim.schemas import AssignedKind, OptionalSide, RefusalReason, RejectReason, Roles
 from seriatim.sequencer.node import Node
-from seriatim.tools.journal.state import journal_state
+from seriatim.tools.commands.journal.state import journal_state
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, instrument, order, small_config
 from tests.refusals import has_reason

@@ -10,7 +10,7 @@ from seriatim import administer, open_journal
 from seriatim.engine import Deposit, tenant_owner
 from seriatim.errors import ConfigError
 from seriatim.gateways.fix.accounts import account_number
-from seriatim.tools.fix_account import command as account
+from seriatim.tools.commands.fix.account import command as account
 from tests.bus.bus_help import run_command
 from tests.bus.funded_market import funded_market
 from tests.engine.test_extensions import POOR, RICH

@@ -194,7 +194,7 @@ def test_tls_connections_verify_the_server_certificate(tmp_path: Path, library: 
 def fix_send(port: int, *arguments: Any, code: int = 0) -> str:
     """Run `seriatim fix send` and return its output, followed by the error message if the exit code is 1."""
     command = ["fix", "send", f"localhost:{port}", "--sender", "DESK", "--target", "VENUE"]
-    with patch("seriatim.tools.fix.FixClient", LongTimeoutClient):
+    with patch("seriatim.tools.commands.fix.FixClient", LongTimeoutClient):
         result = CliRunner().invoke(cli, [*command, *map(str, arguments)], env={"COLUMNS": "300"})
     assert result.exit_code == code, (result.output, result.exception)
     return result.output + (str(result.exception) if code == 1 else "")

@@ -22,7 +22,7 @@ from seriatim.journal.storage.bounds import journal_end, journal_start
 from seriatim.metrics._activity import Activity
 from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.event_log.layout import segments
-from seriatim.tools.journal.restore import restore
+from seriatim.tools.commands.journal.restore import restore
 from tests.bus.bus_help import run_command, send_all
 from tests.gateways.deployment import BUY, SELL, TIME, Deployment, deployed, log_on, order, request
 from tests.recorder.recorder_help import run_journal

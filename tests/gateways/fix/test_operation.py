@@ -11,7 +11,7 @@ from prometheus_client import CollectorRegistry
 
 from seriatim.errors import Disconnected
 from seriatim.metrics._activity import Activity
-from seriatim.tools.metrics import CounterCollector
+from seriatim.tools.commands.metrics import CounterCollector
 from seriatim.venue.supervisor.helpers import free_port
 from tests.gateways.deployment import Deployment, LongTimeoutClient, deployed, log_on, order, self_signed
 from tests.waiting import TIMEOUT_S, wait_for

@@ -13,7 +13,7 @@ from seriatim.errors import Disconnected, FixLogonRefused
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.fix.message import Message
 from seriatim.journal.maintenance.backup import backup
-from seriatim.tools.journal.restore import restore
+from seriatim.tools.commands.journal.restore import restore
 from tests.gateways.deployment import SELL, TIME, Deployment, LongTimeoutClient, deployed, log_on, order, request
 from tests.waiting import TIMEOUT_S, wait_for
 

@@ -35,9 +35,9 @@ from seriatim.engine import (
     Uncrossed,
 )
 from seriatim.errors import NoAnswer, OutcomeUnknown
-from seriatim.tools.admin import execution
-from seriatim.tools.admin.param_types import next_time_ns
-from seriatim.tools.admin.result_text import describe_result
+from seriatim.tools.commands.admin import execution
+from seriatim.tools.commands.admin.param_types import next_time_ns
+from seriatim.tools.commands.admin.result_text import describe_result
 from seriatim.tools.main import cli
 from seriatim.venue.runtime.signals import Terminated
 from tests.command_line import error_of
@@ -64,7 +64,7 @@ def sent(monkeypatch: pytest.MonkeyPatch) -> list[Command]:
     """Commands that would have been sent."""
     commands: list[Command] = []
     monkeypatch.setattr(execution, "execute", lambda _config, command, _as_json: commands.append(command))
-    monkeypatch.setattr("seriatim.tools.admin.instrument.datetime", FrozenDatetime)
+    monkeypatch.setattr("seriatim.tools.commands.admin.instrument.datetime", FrozenDatetime)
     return commands
 
 

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from seriatim.errors import ConfigError
-from seriatim.tools.admin.customer_file import read_customers
+from seriatim.tools.commands.admin.customer_file import read_customers
 
 
 def read(folder: Path, text: str, has_keys: bool = False) -> list[tuple[str, str]]:

@@ -21,7 +21,7 @@ from seriatim.errors import CommandRejected, LogonRefused
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.http.keys import hash_of, new_secret
 from seriatim.schemas import RejectReason
-from seriatim.tools.admin import transfers
+from seriatim.tools.commands.admin import transfers
 from tests.cluster.hosts import request
 from tests.command_line import error_of, output_of, run_main, run_process
 from tests.tools.test_up import children, free_ports, up

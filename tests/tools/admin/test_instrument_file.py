@@ -7,7 +7,7 @@ import pytest
 
 from seriatim.engine import Instrument, InstrumentTable
 from seriatim.errors import ConfigError
-from seriatim.tools.admin.instrument_file import plan_listing, read_instruments
+from seriatim.tools.commands.admin.instrument_file import plan_listing, read_instruments
 
 CENT, ONE = Decimal("0.01"), Decimal(1)
 VENUE = InstrumentTable(

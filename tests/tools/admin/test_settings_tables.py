@@ -29,8 +29,8 @@ from seriatim.engine.settings import UserSettings
 from seriatim.engine.state import limits
 from seriatim.schemas import Roles
 from seriatim.sequencer.settings import SessionSettings, VenueSettings
-from seriatim.tools.admin.owner_names import OwnerNames
-from seriatim.tools.admin.settings_tables import ROWS_MAX, price, settings_tables, value
+from seriatim.tools.commands.admin.owner_names import OwnerNames
+from seriatim.tools.commands.admin.settings_tables import ROWS_MAX, price, settings_tables, value
 
 ID, SYMBOL, CENT = 2**32 - 2, "[bold]HIJ[/oak]P", Decimal("0.01")
 INSTRUMENT = limits.INSTRUMENTS_MAX - 1

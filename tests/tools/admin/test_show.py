@@ -16,9 +16,9 @@ from seriatim.engine import CancelOn, ConfigureSession, DropCopy, NewOrder, Side
 from seriatim.errors import SnapshotRefused
 from seriatim.journal import JournalError, NotAJournal
 from seriatim.sequencer.settings import venue_settings
-from seriatim.tools.admin.show import read_settings
-from seriatim.tools.journal.snapshot import write_snapshot
-from seriatim.tools.journal.state import replayed_journal
+from seriatim.tools.commands.admin.show import read_settings
+from seriatim.tools.commands.journal.snapshot import write_snapshot
+from seriatim.tools.commands.journal.state import replayed_journal
 from seriatim.tools.main import cli
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.tools.known_users import with_known_users

@@ -8,7 +8,7 @@ from seriatim.engine.state.snapshot.packing import crc32c, pack
 from seriatim.schemas import OutcomeKind, Roles
 from seriatim.sequencer.replica import Replica
 from seriatim.sequencer.settings import NUMBERS, OUTCOME_BYTES, SESSION, SINCE, SessionSettings, venue_settings
-from seriatim.tools.journal.state import replayed_journal
+from seriatim.tools.commands.journal.state import replayed_journal
 from tests.engine.differential import sections_of
 from tests.tools.written_journal import Written
 

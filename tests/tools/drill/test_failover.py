@@ -17,6 +17,7 @@ import pytest
 from seriatim.engine import EventKind
 from seriatim.errors import ConfigError
 from seriatim.schemas import Outcome
+from seriatim.tools.commands.journal.state import journal_state
 from seriatim.tools.drill.cluster_power import cut_power, trace_cluster
 from seriatim.tools.drill.failover.faults import NETWORK_FAULTS, RESTART_FAULTS, Outage, plan_faults
 from seriatim.tools.drill.failover.linearizability import build_checker, check_linearizability
@@ -25,7 +26,6 @@ from seriatim.tools.drill.failover.settings import FailoverSettings, Fault
 from seriatim.tools.drill.failover.timeline import Latencies, Timeline, explain_elections
 from seriatim.tools.drill.failover.verdict import check_record
 from seriatim.tools.drill.trace import DURABLE_WHEN_DONE, RecordKind
-from seriatim.tools.journal.state import journal_state
 from seriatim.tools.network.namespaces import CLIENTS, Network
 from seriatim.tools.network.switch import PacketFault
 from seriatim.tools.output.labels import field_rows

@@ -15,7 +15,7 @@ from click.testing import CliRunner
 from seriatim.journal import Block, JournalDamaged, JournalReader, JournalWriter, Meta
 from seriatim.schemas import SCHEMA, CancelOrder, Command, DefineInstrument, OpenSession, Origin, Roles, Tick
 from seriatim.schemas.dynamic import bundled_ir
-from seriatim.tools.journal import command
+from seriatim.tools.commands.journal import command
 from tests.command_line import output_of, run_main, run_process
 from tests.tools.written_journal import Written
 

@@ -19,10 +19,10 @@ from seriatim.journal.format.layout import scan, segment_path
 from seriatim.recorder.follow.sources import ReplicaSource
 from seriatim.schemas.dynamic import bundled_ir
 from seriatim.schemas.plain import plain
-from seriatim.tools.journal.decode import CommandDecoder
-from seriatim.tools.journal.dump_lines import JsonLines
-from seriatim.tools.journal.dump_source import intact
-from seriatim.tools.journal.layouts import layout_of
+from seriatim.tools.commands.journal.decode import CommandDecoder
+from seriatim.tools.commands.journal.dump_lines import JsonLines
+from seriatim.tools.commands.journal.dump_source import intact
+from seriatim.tools.commands.journal.layouts import layout_of
 from tests.command_line import error_of, output_of, run_main
 from tests.dataset.scripted_day import OPERATOR, Script, trading_day
 from tests.golden.test_golden import KEY, NAMES, unpacked

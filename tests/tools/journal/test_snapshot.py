@@ -32,8 +32,8 @@ from seriatim.engine import (
 from seriatim.errors import SnapshotRefused
 from seriatim.journal import Meta
 from seriatim.sequencer.replica import Replica
-from seriatim.tools.journal.snapshot import write_snapshot
-from seriatim.tools.journal.state import journal_state
+from seriatim.tools.commands.journal.snapshot import write_snapshot
+from seriatim.tools.commands.journal.state import journal_state
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, instrument
 from tests.bus.faults.test_full_disk import on_a_small_disk
@@ -217,7 +217,7 @@ def test_the_error_names_a_damaged_snapshot_file(full_journal: Path, tmp_path: P
 FULL_DISK = """
 import contextlib, errno, sys
 from pathlib import Path
-from seriatim.tools.journal.snapshot import write_snapshot
+from seriatim.tools.commands.journal.snapshot import write_snapshot
 
 disk, journal = map(Path, sys.argv[1:])
 with contextlib.suppress(OSError), (disk / "filler").open("wb", buffering=0) as file:

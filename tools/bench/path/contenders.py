@@ -21,7 +21,7 @@ from seriatim.sequencer.node.affinity import avoiding_core
 from seriatim.tools.bench.load import INSTRUMENT, LOAD_ORDERS, LoadResult, load, prepare_flow, terms, wait_prepared
 from seriatim.tools.bench.peers.replicated import buffer_properties
 from seriatim.tools.bench.percentiles import percentiles_us
-from seriatim.tools.keygen import write_tls_files
+from seriatim.tools.commands.keygen import write_tls_files
 from seriatim.venue.runtime.scratch import scratch_folder
 from seriatim.venue.supervisor.cluster import SupervisedCluster
 from seriatim.venue.supervisor.driver import SupervisedDriver

@@ -13,9 +13,9 @@ from threading import Event
 from seriatim._common.ports import free_ports
 from seriatim.errors import ConfigError, NodeFailed
 from seriatim.metrics.counters import counts
-from seriatim.tools import up
 from seriatim.tools.bench.usage import cpu_s, family_cpu_s
 from seriatim.tools.bench.venue.arrivals import LOSSES, SEQ, SHARED_BYTES, Arrivals
+from seriatim.tools.commands import up
 from seriatim.venue.local_cluster import open_cluster
 from seriatim.venue.supervisor.driver import fresh_aeron_dir
 from seriatim.venue.supervisor.helpers import python_process

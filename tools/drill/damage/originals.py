@@ -19,8 +19,8 @@ from seriatim.journal.storage.segment import Segment
 from seriatim.journal.storage.tail import END, PAGE_BYTES, PAGES_MIN
 from seriatim.schemas import SCHEMA, Command, Decimal, DefineInstrument, Durability, OpenEpoch, OpenSession, Roles
 from seriatim.schemas.dynamic import bundled_ir
+from seriatim.tools.commands.journal.snapshot import write_snapshot
 from seriatim.tools.drill.damage.member_wal import RecordWriter
-from seriatim.tools.journal.snapshot import write_snapshot
 
 EPOCHS, BLOCKS_PER_EPOCH, TAIL_BLOCKS = 3, 40, 4
 UNCOMMITTED_BLOCKS = 13

@@ -6,12 +6,12 @@ from typing import Any
 import numpy as np
 
 from seriatim.engine import EventKind
+from seriatim.tools.commands.journal.replicas import compare_replicas
 from seriatim.tools.drill.failover.executions import read_trades, tally_traders
 from seriatim.tools.drill.failover.run import FailoverRecord
 from seriatim.tools.drill.failover.settings import Fault
 from seriatim.tools.drill.failover.timeline import Timeline
 from seriatim.tools.drill.journal_checker import check_events, read_history
-from seriatim.tools.journal.replicas import compare_replicas
 
 VIOLATIONS = "missing", "surplus", "orders_not_once"
 """The fields of a reader's tally that must be 0."""
