@@ -23,8 +23,11 @@ from tests.waiting import wait_for
 
 ROOT = Path(__file__).parents[2]
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.DOTALL | re.MULTILINE)
-PYTHON_FILE = re.compile(r"# (\w+\.py)\n")
+PYTHON_FILE = re.compile(r"# ([\w/-]+\.py)\n")
 """The first line of a block that the reader saves, instead of running it."""
+TOML_FILE = re.compile(r"# (add to )?(\S+)\n")
+STOP_COMMENT = re.compile(r"#.*Ctrl-C")
+"""A line of a shell block that is only such a comment stops all servers."""
 PRINTS = re.compile(r"\s*prints ((?:`[^`]+`(?:,? and |, )?)+)")
 EXAMPLE_TIMEOUT_S, STOP_TIMEOUT_S, ENDLESS_S = 60, 60, 10
 """Timeouts for an example and for stopping a server, and the longest time that an endless example runs."""
@@ -32,13 +35,15 @@ TESTS_TIMEOUT_S = 240
 """Timeout for an example with tests, which may start a cluster."""
 PYTEST = "env", "PYTEST_DISABLE_PLUGIN_AUTOLOAD=1", "PYTEST_ADDOPTS=-p seriatim", sys.executable, "-m", "pytest"
 """Pytest with only the plugin that a reader has. The others are slow to load."""
-SERVERS = {"node", "driver", "recorder", "marketdata", "gateway", "service", "book", "trades"}
+SERVERS = {"up", "node", "driver", "recorder", "marketdata", "gateway", "service", "book", "trades"}
 ONE_SHOT_WORDS = {"--once", "--at", "--since", "--until", "--against", "--help", "key", "list"}
 SILENT_SERVERS = {"book", "trades"}
 """Servers that log no start message."""
 
-SLOW_COMMANDS = {"bench", "sim", "drill", "demo", "flow", "up", "sink"}
+SLOW_COMMANDS = {"bench", "sim", "drill", "demo", "flow", "sink"}
 """Commands that take minutes or need external data. They have their own tests, and are only parsed here."""
+
+SELF_CONTAINED_SINK = {"sink", "parquet", "--once"}
 
 ENDLESS = "while True:", ").objects():", "ended=lambda: False"
 """Markers of examples that run until they are interrupted."""
@@ -102,14 +107,29 @@ def parse(words: list[str]) -> None:
     command.make_parser(context).parse_args(list(words))
 
 
+def pattern_of(line: str) -> str:
+    """Return the regular expression for a line of expected output, in which `…` stands for any text."""
+    return ".*?".join(map(re.escape, line.split("…")))
+
+
+def check_excerpt(expected: list[str], printed: str) -> None:
+    """Raise AssertionError unless the lines occur in `printed` in their order. White space is ignored."""
+    rest = "".join(printed.split())
+    for line in expected:
+        found = re.search(pattern_of("".join(line.split())), rest)
+        assert found, f"{line!r} is missing from:\n{printed}"
+        rest = rest[found.end() :]
+
+
 class Reader:
     """Runs blocks in one directory. As a context manager, it kills the remaining servers on exit.
 
-    Pages use the same ports, so a lock file lets only one reader at a time run servers.
+    Pages use the same ports, so a lock file lets only one reader at a time run servers. With `checks_commands`, the
+    output that a page shows after a shell block must be an excerpt of what the block prints.
     """
 
-    def __init__(self, folder: Path) -> None:
-        self.folder = folder
+    def __init__(self, folder: Path, *, checks_commands: bool = False) -> None:
+        self.folder, self.checks_commands = folder, checks_commands
         self.ports_lock = (Path(tempfile.gettempdir()) / "seriatim-page-ports").open("w")
         self.servers: list[subprocess.Popen[str]] = []
         bin_folders = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
@@ -129,16 +149,17 @@ class Reader:
     def run(self, block: Block) -> None:
         """Run a block. Raise AssertionError if it fails or prints something unexpected."""
         if block.language == "sh":
-            for line in block.text.replace("\\\n", " ").splitlines():
-                self._run_shell_line(line)
+            printed = "".join(self._run_shell_line(line) for line in block.text.replace("\\\n", " ").splitlines())
+            if self.checks_commands and block.prints:
+                check_excerpt(block.prints, printed)
             return
         if block.language == "toml":
-            file_name = re.match(r"# (\S+)\n", block.text)
+            file_name = TOML_FILE.match(block.text)
             assert file_name, "the first line is a comment that names the file"
-            (self.folder / file_name[1]).write_text(block.text)
+            self._save(file_name[2], block.text, append=bool(file_name[1]))
             return
         if file_name := PYTHON_FILE.match(block.text):
-            (self.folder / file_name[1]).write_text(block.text)
+            self._save(file_name[1], block.text)
             return
         if "Node(" in block.text:
             self.stop_servers()  # one media driver, one node
@@ -152,15 +173,8 @@ class Reader:
             return
         printed = self._run_to_completion([sys.executable, "-c", block.text])
         if block.prints is not None:
-            assert [line for line in printed.splitlines() if "[info" not in line] == block.prints, printed
-
-    def start_venue(self, line: str) -> None:
-        """Run a line with `seriatim up`, which `run` skips, until the venue serves."""
-        self.lock_ports()
-        with (printed := self.folder / "venue-output").open("w") as output:
-            venue = subprocess.Popen(line.split(), cwd=self.folder, env=self.environment, stdout=output, text=True)
-        self.servers.append(venue)
-        wait_for(lambda: "Ctrl-C" in printed.read_text() or venue.poll() is not None)
+            lines = "\n".join(line for line in printed.splitlines() if "[info" not in line)
+            assert re.fullmatch("\n".join(map(pattern_of, block.prints)), lines), printed
 
     def stop_servers(self, keep: int = 0) -> None:
         """Interrupt all but the first `keep` servers, newest first. Raise AssertionError if one has failed."""
@@ -173,25 +187,32 @@ class Reader:
         """Wait until no other reader runs servers."""
         fcntl.flock(self.ports_lock, fcntl.LOCK_EX)
 
-    def _run_shell_line(self, line: str) -> None:
+    def _save(self, name: str, text: str, *, append: bool = False) -> None:
+        path = self.folder / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(path.read_text() + text if append else text)
+
+    def _run_shell_line(self, line: str) -> str:
+        """Return what the line has printed; of a server, only until it has started."""
+        if STOP_COMMENT.match(line):
+            self.stop_servers()
         words = shlex.split(line, comments=True)
         while words and "=" in words[0]:
             del words[0]  # an environment variable
         if not words or Path(words[0]).name in BUILD_PROGRAMS | CERTIFICATE_PROGRAMS:
-            return
+            return ""
         if Path(words[0]).name == "seriatim" and len(words) > 1:
             parse(words[1:])
-            if words[1] in SLOW_COMMANDS:
-                return
+            if words[1] in SLOW_COMMANDS and not SELF_CONTAINED_SINK.issubset(words):
+                return ""
             same_command = [index for index, server in enumerate(self.servers) if server.args[1] == words[1]]
             if same_command:  # restart it with the new options
                 self.stop_servers(keep=same_command[0])
             if words[1] in SERVERS and not ONE_SHOT_WORDS & set(words):
-                self._start_server(words)
-                return
+                return self._start_venue(words) if words[1] == "up" else self._start_server(words)
         if words[0] == "curl":
             line = line.replace("curl", "curl -sSf", 1)  # fail on an HTTP error
-        self._run_to_completion(["bash", "-c", line])
+        return self._run_to_completion(["bash", "-c", line])
 
     def _run_to_completion(self, command: list[str], timeout_s: float = EXAMPLE_TIMEOUT_S) -> str:
         result = subprocess.run(
@@ -206,7 +227,27 @@ class Reader:
         assert result.returncode == 0, f"{command[-1]}\n{result.stdout}\n{result.stderr}"
         return result.stdout
 
-    def _start_server(self, words: list[str]) -> None:
+    def _start_venue(self, words: list[str]) -> str:
+        """Start `seriatim up`, and wait until the venue serves."""
+        self.lock_ports()
+        printed, logged = self.folder / "server-output", self.folder / "venue-log"
+        with printed.open("w") as output, logged.open("w") as log:
+            venue = subprocess.Popen(
+                words,
+                cwd=self.folder,
+                env=self.environment,
+                stdout=output,
+                stderr=log,
+                text=True,
+                start_new_session=True,
+            )
+        self.servers.append(venue)
+        wait_for(lambda: "Ctrl-C" in printed.read_text() or venue.poll() is not None)
+        assert venue.poll() is None, f"{' '.join(words)} did not start: {logged.read_text()}"
+        self._export_api_key()
+        return printed.read_text()
+
+    def _start_server(self, words: list[str]) -> str:
         """Start a server, and wait until it logs that it has started."""
         self.lock_ports()
         with (self.folder / "server-output").open("w") as output:
@@ -222,7 +263,7 @@ class Reader:
         self.servers.append(server)
         if words[1] in SILENT_SERVERS:
             threading.Thread(target=self._drain, args=(server,), daemon=True).start()
-            return
+            return ""
         assert server.stderr is not None
         logged = []
         for line in server.stderr:  # ends when the process exits; the test's timeout catches a hang
@@ -230,11 +271,11 @@ class Reader:
             if " started" in line:
                 threading.Thread(target=self._drain, args=(server,), daemon=True).start()
                 self._export_api_key()
-                return
+                return ""
         raise AssertionError(f"{' '.join(words)} did not start: {''.join(logged)}")
 
     def _export_api_key(self) -> None:
-        """If a gateway has printed an API key, export it as the environment variable KEY."""
+        """If a venue or a gateway has printed an API key, export it as the environment variable KEY."""
         if key := re.search(r"srt_\S+", (self.folder / "server-output").read_text()):
             self.environment["KEY"] = key[0]
 
