@@ -1,6 +1,9 @@
 //! Aeron's C API for Rust, and idle strategies that other processes can interrupt. The directory `c` holds the
 //! additions that are compiled into Aeron's driver.
 
+#[cfg(not(target_os = "linux"))]
+compile_error!("Seriatim runs only on Linux. Build it there, or in a Linux container or virtual machine.");
+
 pub mod conductor;
 pub mod counters;
 pub mod driver_lock;
