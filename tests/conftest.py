@@ -34,6 +34,8 @@ WHOLE_VENUE_TESTS = (
     "tests/tools/test_cluster_demo.py",
 )
 """Tests that run a cluster, or servers on the ports that the manual names."""
+COMPARING_HELPERS = "tests.dataset.table_checks", "tests.sinks.parquet_queries", "tests.tools.readable_output"
+"""Helper modules whose failed assertions should show their values, as those of a test module do."""
 SLOWEST_WORK_UNITS = (
     "whole venues",
     "tests/test_cargo.py",
@@ -63,6 +65,7 @@ def pytest_configure() -> None:
         if signal.getsignal(number) is signal.SIG_IGN:
             signal.signal(number, handler)
     ForkServer().install()
+    pytest.register_assert_rewrite(*COMPARING_HELPERS)
 
 
 def pytest_sessionstart(session: pytest.Session) -> None:

@@ -7,6 +7,9 @@ from seriatim.auth.keys import read_key
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.waiting import TIMEOUT_S
 
+FIX_LIKE = "t" * ord("1"), b"=\x0135=D\x0111=forged\x0141=forged\x01"
+"""A message whose first byte, the topic's length, is a digit, like that of a FIX gateway's fields."""
+
 
 def numbered(count: int, size_bytes: int = 8) -> list[bytes]:
     """Return distinct, incompressible payloads."""

@@ -1,5 +1,6 @@
 """Helpers for tests of clusters of real processes."""
 
+import json
 import os
 import resource
 import signal
@@ -13,8 +14,10 @@ import numpy as np
 
 from seriatim.client import Client
 from seriatim.cluster.admin.init import init_cluster
+from seriatim.cluster.admin.operations import LeaderClient
 from seriatim.cluster.certificates import tls_context
-from seriatim.cluster.status import query_members
+from seriatim.cluster.config import load_cluster
+from seriatim.cluster.status import cluster_status, query_members
 from seriatim.config import ClientConfig
 from seriatim.journal import JournalReader
 from seriatim.recorder.follow import follow
@@ -176,3 +179,25 @@ def check_journals_agree(cluster: SupervisedCluster, seq: int) -> None:
 def seriatim(*arguments: object) -> subprocess.CompletedProcess[str]:
     """Run the command in a child process."""
     return run_process(*arguments, timeout=TIMEOUT_S)
+
+
+def operate(cluster: SupervisedCluster, command: str, *arguments: object) -> dict[str, Any]:
+    done = run_main("cluster", command, cluster.file, *arguments, "--timeout", TIMEOUT_S, "--json")
+    assert done.returncode == 0, done.stderr + cluster.log_tails()
+    return json.loads(done.stdout)
+
+
+def start_member(cluster: SupervisedCluster, member_id: int) -> SupervisedMember:
+    """Start a member that was added, and wait until it votes."""
+    options = "--key-file", str(cluster.key_file), *SMALL_SEGMENTS
+    member = SupervisedMember(cluster.file, load_cluster(cluster.file).member(member_id), options)
+    cluster.members.append(member)
+    member.start()
+    wait_for(lambda: member.counters().get("is voter"))
+    leader = LeaderClient(load_cluster(cluster.file), TIMEOUT_S)
+    wait_for(lambda: member_id in leader.status()["voters"])  # its report may be older than the member's
+    return member
+
+
+def standby_status(file: Path) -> dict[str, Any]:
+    return cluster_status(load_cluster(file), TIMEOUT_S)["standbys"][0]

@@ -27,7 +27,7 @@ from tests.cluster import steady_flow
 from tests.cluster.gateway_venue import GatewayVenue, Site
 from tests.gateways.deployment import order as fix_order
 from tests.gateways.firms import QuickFixThreaded
-from tests.gateways.fix.test_market_data import entries
+from tests.gateways.fix.market_data import entries
 from tests.gateways.http_venue import KEYS, HttpClient
 from tests.gateways.market_venue import open_socket
 from tests.waiting import TIMEOUT_S, wait_for

@@ -20,12 +20,10 @@ from seriatim.journal.format.packing import restored
 from seriatim.journal.member import read_stored
 from seriatim.journal.system import write_back
 from seriatim.sequencer.node.conductor import open_writer
-from tests.cluster.test_catch_up import BLOCKS, Members, corrupt, events, log, members
+from tests.cluster.member_journals import BLOCKS, Members, corrupt
 from tests.journal.journal_chain import chain
 from tests.journal.member_wal import MemberWal
 from tests.waiting import TIMEOUT_S, wait_for
-
-__all__ = ["events", "log", "members"]  # fixtures
 
 
 def store_damaged(members: Members, member: int, *indices: int) -> None:

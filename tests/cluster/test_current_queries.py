@@ -28,9 +28,8 @@ from seriatim.venue.supervisor.process import SupervisedProcess
 from seriatim.venue.supervisor.services import SMALL_LOG
 from seriatim.venue.supervisor.venue import SupervisedVenue
 from tests.bus.bus_help import instrument, order, suspended
-from tests.bus.failing_disk import failing_disk
+from tests.bus.failing_disk import failing_disk, hanging
 from tests.cluster.cluster_help import STABLE_TIMEOUT_MS, followers, new_cluster
-from tests.cluster.test_disk_stalls import hanging
 from tests.command_line import output_of, run_main
 from tests.waiting import TIMEOUT_S, wait_for
 

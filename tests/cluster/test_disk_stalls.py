@@ -3,7 +3,6 @@
 import itertools
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
 
 import pytest
 from prometheus_client import CollectorRegistry
@@ -14,7 +13,7 @@ from seriatim.tools.commands.metrics import CounterCollector
 from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.venue.supervisor.driver import supervised_driver
 from tests.bus.bus_help import instrument, order
-from tests.bus.failing_disk import failing_disk
+from tests.bus.failing_disk import failing_disk, hanging
 from tests.cluster.cluster_help import followers, new_cluster
 from tests.waiting import TIMEOUT_S, wait_for
 
@@ -45,18 +44,6 @@ def venue(running: Venue) -> Venue:
     running[0].await_caught_up()
     wait_for(lambda: len(set(terms(running[0]))) == 1)  # this counter lags
     return running
-
-
-@contextmanager
-def hanging(*members: SupervisedMember) -> Iterator[None]:
-    triggers = [member.journal.with_name("hang") for member in members]
-    for trigger in triggers:
-        trigger.touch()
-    try:
-        yield
-    finally:
-        for trigger in triggers:
-            trigger.unlink()
 
 
 def terms(cluster: SupervisedCluster) -> list[int]:

@@ -1,72 +1,35 @@
 """Converting a single node and its journal to a cluster: `seriatim cluster init --from`."""
 
 import json
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 
 from seriatim.auth.keys import read_key
-from seriatim.client import Client
 from seriatim.cluster.admin.addresses import AddressPlan
 from seriatim.cluster.admin.from_journal import init_from_journal
 from seriatim.cluster.config import load_cluster
-from seriatim.cluster.status import cluster_status
-from seriatim.config import ClientConfig, NodeConfig
+from seriatim.config import NodeConfig
 from seriatim.journal import JournalDamaged, JournalReader, Meta
 from seriatim.journal.format.block import crc32c
-from seriatim.journal.format.layout import segment_path
 from seriatim.journal.maintenance.backup import backup
-from seriatim.journal.member import read_stored
 from seriatim.journal.storage.bounds import journal_start
 from seriatim.journal.storage.claims import Claim
 from seriatim.sequencer.node import Node
 from seriatim.sequencer.recovery.overrides import authenticated_skips, seal
 from seriatim.tools.commands.journal.state import journal_state
 from seriatim.venue.supervisor.cluster import SupervisedCluster
-from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, order, send_all, stamped
-from tests.cluster.cluster_help import WAL_BYTES, cluster_client, wait_executed, wait_queried
+from tests.bus.bus_help import SMALL_SEGMENTS, order, stamped
+from tests.cluster.cluster_help import WAL_BYTES, cluster_client, wait_executed
+from tests.cluster.conversions import crash_at_each_step, damage_first_block, run_node, wait_all_vote
 from tests.command_line import error_of, output_of
-from tests.golden import test_golden as golden
+from tests.golden import journals as golden
 from tests.recorder.recorder_help import record_once
-from tests.waiting import TIMEOUT_S
-
-ROOT = Path(__file__).parents[2]
-
-
-def run_node(journal: Path, first_id: int = 1) -> None:
-    """Trade on a single node without a key."""
-    config = NodeConfig(journal=journal, aeron_dir=str(journal.parent / "aeron"), segment_bytes=2 << 20)
-    with Node(config), Client(ClientConfig(aeron_dir=config.aeron_dir)) as client:
-        if first_id == 1:
-            client.call(instrument())
-        send_all(client, flow(first_id, 200, first_id))
 
 
 def cluster_from_journal(folder: Path, journal: Path, key_file: Path | None = None) -> SupervisedCluster:
     settings = {"key_file": key_file, "timeouts_ms": (1_000, 5_000), "wal_bytes": WAL_BYTES}
     return SupervisedCluster(init_from_journal(folder, journal, AddressPlan(), **settings), SMALL_SEGMENTS)
-
-
-def wait_all_vote(cluster: SupervisedCluster) -> None:
-    """Wait until every member has stored the full membership. Before that, the cluster cannot fail over."""
-    ids = [member.id for member in cluster.members]
-
-    def all_vote() -> bool:
-        cluster.check_running()
-        status = cluster_status(cluster.config, TIMEOUT_S)
-        return all(each.get("voters") == ids for each in (status, *status["members"]))
-
-    wait_queried(all_vote)
-
-
-def crash_at_each_step(command: str, folder: Path, every: int) -> int:
-    """Run `conversion_crashes` on `command`, and return the number of crash points tested."""
-    arguments = [sys.executable, "-m", "tests.cluster.conversion_crashes", command, folder, f"--every={every}"]
-    done = subprocess.run(arguments, cwd=ROOT, capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stderr
-    return int(done.stdout.split()[0])
 
 
 @pytest.mark.system
@@ -131,12 +94,6 @@ def test_skips_that_had_no_key_are_signed_with_the_new_one(tmp_path: Path):
     with Meta(journal) as meta:
         assert [each.seq for each in authenticated_skips(meta, key)] == [seq]
     assert journal_state(journal, key=key)["state_hash"] == before["state_hash"]
-
-
-def damage_first_block(journal: Path) -> None:
-    """Flip a bit in each stored copy of a journal's first block."""
-    stored, path = read_stored(journal, 1, 1)[0], segment_path(journal, 1)
-    path.write_bytes(path.read_bytes().replace(stored, stored[:-1] + bytes([stored[-1] ^ 1])))
 
 
 def test_a_journal_with_a_bad_block_is_not_converted(tmp_path: Path):

@@ -9,7 +9,7 @@ import pytest
 
 from seriatim.cluster.config import load_cluster
 from seriatim.venue.supervisor.venue import SupervisedVenue
-from tests.cluster.test_gateway_credentials import Gateway, Venue, client, key, secret
+from tests.cluster.credential_gateways import Gateway, Venue, client, key, secret
 from tests.gateways.market_venue import open_socket
 from tests.waiting import TIMEOUT_S, wait_for
 

@@ -10,7 +10,7 @@ import pytest
 from seriatim.venue.supervisor.driver import fresh_aeron_dir
 from tests.cluster.hosts import Host, Hosts, request
 from tests.command_line import output_of
-from tests.tools.test_venue_file_funds import EXAMPLE, NO_USER_RATES
+from tests.tools.listings import EXAMPLE, NO_USER_RATES
 from tests.waiting import wait_for
 
 pytestmark = [pytest.mark.system, pytest.mark.timeout(600)]

@@ -26,7 +26,7 @@ from seriatim.errors import ConfigError, SeriatimError
 from seriatim.gateways.fix.client import FixClient
 from tests.cluster.hosts import Host, Hosts, request, trade
 from tests.command_line import error_of, output_of, run_process
-from tests.tools.test_up import children
+from tests.tools.up_process import children
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = [pytest.mark.system, pytest.mark.timeout(400)]

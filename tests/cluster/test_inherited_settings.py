@@ -24,8 +24,8 @@ from seriatim.venue.supervisor.driver import supervised_driver
 from seriatim.venue.supervisor.process import SupervisedProcess
 from tests.bus.bus_help import SMALL_SEGMENTS
 from tests.cluster.cluster_help import standby_process, trade
-from tests.cluster.test_from_journal import crash_at_each_step
-from tests.cluster.test_replicated_users import admin, running
+from tests.cluster.conversions import crash_at_each_step
+from tests.cluster.users_files import admin, running
 from tests.command_line import output_of, run_main
 from tests.waiting import TIMEOUT_S, wait_for
 

@@ -16,7 +16,7 @@ from seriatim.venue.supervisor.driver import fresh_aeron_dir
 from seriatim.venue.supervisor.helpers import free_port
 from tests.cluster.cluster_help import new_cluster, wait_queried, wait_shown
 from tests.cluster.hosts import Hosts
-from tests.cluster.test_replicated_users import admitted, give_own_files, list_users
+from tests.cluster.users_files import admitted, give_own_files, list_users
 from tests.command_line import error_of, output_of, run_main
 from tests.waiting import TIMEOUT_S, wait_for
 

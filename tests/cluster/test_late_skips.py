@@ -12,73 +12,28 @@ import pytest
 
 from seriatim._common.log import Log
 from seriatim.cluster.peer_service.source import Source
-from seriatim.config import RecorderConfig
 from seriatim.dataset.source import JournalRange
 from seriatim.errors import OverrideRefused
-from seriatim.journal import Block, JournalReader, Meta
-from seriatim.journal.format.block import crc32c
+from seriatim.journal import JournalReader, Meta
 from seriatim.journal.format.layout import segment_path
 from seriatim.marketdata import Publisher
 from seriatim.marketdata.journal_books import JournalBooks
 from seriatim.marketdata.state_transfer import StateTransfer
-from seriatim.recorder import Recorder
-from seriatim.recorder.builder.log_builder import LogBuilder
 from seriatim.recorder.follow.sources import ReplicaSource
-from seriatim.sequencer.recovery.overrides import seal
 from seriatim.sequencer.recovery.replay import remaining_blocks, replay
 from seriatim.sequencer.recovery.snapshot_store import restore_replica
-from seriatim.sequencer.replica import Replica, Skip, State
-from tests.cluster.test_catch_up import BLOCKS, KEY, Members, log, members
-from tests.cluster.test_publisher_state import config, name_publishers, publish, store_truncated
-from tests.waiting import wait_for
+from tests.cluster.member_journals import BLOCKS, KEY, Members
+from tests.cluster.member_publishers import config, publish, store_truncated
+from tests.cluster.skips import Step, advance, do_work, put_skip, running_recorder, skip_of, state_with_skip
 
-__all__ = ["log", "members", "name_publishers"]  # fixtures
+pytestmark = pytest.mark.usefixtures("name_publishers")
 
-Step = Callable[[], State]
-"""Advances a reader, and returns its state."""
 Reader = Callable[[Members], AbstractContextManager[Step]]
-
-
-def skip_of(members: Members) -> Skip:
-    """The skip of a client's command in the second segment."""
-    frame = next(frame for block in members.log[14:20] for frame in Block(block).frames())
-    return Skip(frame.seq, crc32c(0, bytes(frame.body)))
-
-
-def put_skip(members: Members, member: int, key: bytes = KEY) -> None:
-    skip = skip_of(members)
-    with Meta(members.journal(member)) as meta:
-        meta.put_skip(skip.seq, seal(key, meta.cluster_id, skip.seq, skip.crc))
-
-
-def state_with_skip(members: Members, index: int = BLOCKS) -> State:
-    with Replica([skip_of(members)]) as skipping, Replica() as plain:
-        for replica in (skipping, plain):
-            replay(map(memoryview, members.log[:index]), replica)
-        assert skipping.state != plain.state
-        return skipping.state
-
-
-def advance(step: Step, index: int = BLOCKS) -> State:
-    return wait_for(lambda: state if (state := step()).index == index else None)
-
-
-def do_work(builder: LogBuilder) -> State:
-    builder.do_work()
-    return builder.state
 
 
 @contextmanager
 def running_publisher(members: Members) -> Iterator[Step]:
     with Publisher(config(members, 1)) as builder:
-        yield partial(do_work, builder)
-
-
-@contextmanager
-def running_recorder(members: Members) -> Iterator[Step]:
-    folder = members.own.parent
-    settings = {"aeron_dir": str(folder / "no-driver"), "key": KEY, "segment_bytes": 1 << 20}
-    with Recorder(RecorderConfig(journal=members.own, log=folder / "events", **settings)) as builder:
         yield partial(do_work, builder)
 
 

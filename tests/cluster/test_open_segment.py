@@ -22,12 +22,12 @@ from tests.cluster.cluster_help import (
     check_journals_agree,
     new_cluster,
     standby_process,
+    standby_status,
     trade,
     wait_logged,
     wait_queried,
 )
-from tests.cluster.test_catch_up import BLOCKS, Members, log  # noqa: F401 - a fixture
-from tests.cluster.test_standby import standby_status
+from tests.cluster.member_journals import BLOCKS, Members
 from tests.waiting import wait_for
 
 FREE_ROOT, MAIN_ROOT = 80, 128
@@ -53,7 +53,7 @@ def repairable_writer(members: Members) -> JournalWriter:
 
 
 @pytest.fixture
-def members(tmp_path: Path, log: list[bytes]):  # noqa: F811
+def members(tmp_path: Path, log: list[bytes]):
     with ExitStack() as stack:
         yield Members(tmp_path, log, stack)
 

@@ -1,6 +1,5 @@
 """Leadership transfers, membership changes and upgrades, on clusters of real processes."""
 
-import json
 import shutil
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -30,11 +29,13 @@ from seriatim.tools.commands.journal.state import journal_state
 from seriatim.tools.traders.python import PythonTrader
 from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.venue.supervisor.driver import supervised_driver
-from tests.bus.bus_help import SMALL_SEGMENTS, instrument
+from tests.bus.bus_help import instrument
 from tests.cluster.cluster_help import (
     check_journals_agree,
     followers,
     new_cluster,
+    operate,
+    start_member,
     trade,
     wait_executed,
     wait_logged,
@@ -44,12 +45,6 @@ from tests.cluster.cluster_help import (
 from tests.cluster.steady_flow import SteadyFlow
 from tests.command_line import run_main
 from tests.waiting import TIMEOUT_S, wait_for
-
-
-def operate(cluster: SupervisedCluster, command: str, *arguments: object) -> dict[str, Any]:
-    done = run_main("cluster", command, cluster.file, *arguments, "--timeout", TIMEOUT_S, "--json")
-    assert done.returncode == 0, done.stderr + cluster.log_tails()
-    return json.loads(done.stdout)
 
 
 def refusal(cluster: SupervisedCluster, command: str, *arguments: object, timeout_s: float = TIMEOUT_S) -> str:
@@ -67,18 +62,6 @@ def refusal(cluster: SupervisedCluster, command: str, *arguments: object, timeou
 
 def status(cluster: SupervisedCluster) -> dict[str, Any]:
     return cluster_status(load_cluster(cluster.file), TIMEOUT_S)
-
-
-def start_member(cluster: SupervisedCluster, member_id: int) -> SupervisedMember:
-    """Start a member that was added, and wait until it votes."""
-    options = "--key-file", str(cluster.key_file), *SMALL_SEGMENTS
-    member = SupervisedMember(cluster.file, load_cluster(cluster.file).member(member_id), options)
-    cluster.members.append(member)
-    member.start()
-    wait_for(lambda: member.counters().get("is voter"))
-    leader = LeaderClient(load_cluster(cluster.file), TIMEOUT_S)
-    wait_for(lambda: member_id in leader.status()["voters"])  # its report may be older than the member's
-    return member
 
 
 def discard(cluster: SupervisedCluster, member: SupervisedMember) -> None:

@@ -4,57 +4,13 @@ from dataclasses import replace
 
 import pytest
 
-from seriatim.cluster.admin.addresses import publisher_settings
 from seriatim.errors import RecorderFailed
 from seriatim.journal.format.layout import scan
-from seriatim.marketdata import MarketReplica, Publisher, PublisherConfig
-from seriatim.marketdata.settings import feed_of
-from tests.cluster.test_catch_up import BLOCKS, KEY, Members, log, members
+from seriatim.marketdata import Publisher
+from tests.cluster.member_journals import BLOCKS, Members
+from tests.cluster.member_publishers import config, publish, state_from_the_start, store_truncated
 
-pytestmark = pytest.mark.system
-
-__all__ = ["log", "members"]  # fixtures
-
-
-@pytest.fixture(autouse=True)
-def name_publishers(members: Members) -> None:
-    """Add publisher channels to the cluster file. The tests never open them."""
-    text = members.file.read_text()
-    for member in (1, 2, 3):
-        keys = "".join(f'{key} = "{value}"\n' for key, value in publisher_settings("127.0.0.1", 2 * member).items())
-        text = text.replace(f"[member.{member}]\n", f"[member.{member}]\n{keys}")
-    members.file.write_text(text)
-
-
-def config(members: Members, member: int) -> PublisherConfig:
-    journal = members.journal(member)
-    folder = journal.parent
-    settings = {"aeron_dir": str(folder / "no-driver"), "key": KEY, "segment_bytes": 1 << 20, "cluster": members.file}
-    return PublisherConfig(journal=journal, log=folder / "public", **settings)
-
-
-def publish(settings: PublisherConfig) -> bytes:
-    """Catch up, take a snapshot, and return the heartbeat, the books with their statistics, and the bars."""
-    with Publisher(settings) as publisher:
-        publisher.catch_up()
-        publisher.snapshots.take(market := publisher._market)
-        return state_of(market)
-
-
-def state_of(market: MarketReplica) -> bytes:
-    return market.heartbeat().data.tobytes() + market.snapshot(0).data.tobytes() + market.price_history()
-
-
-def state_from_the_start(members: Members) -> bytes:
-    with MarketReplica(feed_of(members.cluster.cluster_id)) as market:
-        for block in members.log:
-            market.apply_with_packets(block)
-        return state_of(market)
-
-
-def store_truncated(members: Members, member: int) -> None:
-    members.store(member, BLOCKS)
-    members.truncate(member, 21, 25)
+pytestmark = [pytest.mark.system, pytest.mark.usefixtures("name_publishers")]
 
 
 @pytest.mark.parametrize("snapshot_index", [None, pytest.param(10, marks=pytest.mark.smoke), 30])

@@ -47,7 +47,7 @@ from tests.cluster.cluster_help import (
     wait_executed,
     wait_queried,
 )
-from tests.cluster.test_from_journal import ROOT, crash_at_each_step, damage_first_block, wait_all_vote
+from tests.cluster.conversions import ROOT, crash_at_each_step, damage_first_block, wait_all_vote
 from tests.command_line import error_of, output_of, run_main, run_process
 from tests.waiting import TIMEOUT_S, wait_for
 

@@ -20,8 +20,7 @@ from seriatim.journal.storage.claims import readers
 from seriatim.venue.supervisor.cluster import SupervisedCluster
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.process import SupervisedProcess
-from tests.cluster.cluster_help import new_cluster, standby_process, wait_logged, wait_queried
-from tests.cluster.test_operations import operate, start_member
+from tests.cluster.cluster_help import new_cluster, operate, standby_process, start_member, wait_logged, wait_queried
 from tests.command_line import output_of
 from tests.waiting import TIMEOUT_S, wait_for
 

@@ -3,25 +3,21 @@
 import json
 import re
 import shutil
-from collections.abc import Iterator
-from contextlib import closing, contextmanager
+from contextlib import closing
 from pathlib import Path
 
 import pytest
 
-from seriatim import Client, ClientConfig
-from seriatim.auth.keys import read_key, write_key
-from seriatim.cluster.admin.operations import transfer
+from seriatim.auth.keys import read_key
 from seriatim.cluster.settings.store import SettingsStore
-from seriatim.errors import LogonRefused
 from seriatim.schemas import Roles
 from seriatim.tools.options.venue_file import command_named
 from seriatim.venue.file import read_venue_file
 from seriatim.venue.settings_files import settings_files
-from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
-from tests.cluster.cluster_help import new_cluster, standby_process, wait_logged, wait_shown
+from tests.cluster.cluster_help import standby_process, wait_logged, wait_shown
+from tests.cluster.users_files import admin, admitted, list_users, logs_on, running
 from tests.command_line import output_of, run_main
-from tests.waiting import TIMEOUT_S, wait_for
+from tests.waiting import wait_for
 
 pytestmark = pytest.mark.system
 
@@ -29,48 +25,6 @@ pytestmark = pytest.mark.system
 @pytest.fixture(autouse=True)
 def in_own_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.chdir(tmp_path)
-
-
-def list_users(member_id: int, *names: str) -> None:
-    for name in names:
-        if not Path(f"{name}.key").exists():
-            write_key(Path(f"{name}.key"))
-    tables = "".join(f'[{name}]\nkey-file = "../{name}.key"\nroles = ["trade"]\n' for name in names)
-    Path(f"machine-{member_id}/users.toml").write_text(f"# Our users.\n{tables}")
-
-
-def give_own_files(cluster: SupervisedCluster, *names: str) -> None:
-    for member in cluster.members:
-        (machine := Path(f"machine-{member.id}")).mkdir()
-        list_users(member.id, *names)
-        member.command += ["--key-file", shutil.copy(cluster.key_file, machine), "--users", f"{machine}/users.toml"]
-
-
-@contextmanager
-def running(*names: str) -> Iterator[SupervisedCluster]:
-    give_own_files(cluster := new_cluster(Path.cwd()), *names)
-    with cluster:
-        for member in cluster.members:
-            wait_for(lambda journal=member.journal: not SettingsStore(journal).load("member-files")["is_first"])
-        yield cluster
-
-
-def admin(cluster: SupervisedCluster, line: str) -> str:
-    return output_of("admin", *line.split(), "--cluster", cluster.file)
-
-
-def logs_on(member: SupervisedMember, user: str, key_file: Path) -> bool:
-    try:
-        with Client(ClientConfig(aeron_dir=member.aeron_dir, user=user, key_file=key_file, timeout_s=TIMEOUT_S)):
-            return True
-    except LogonRefused:
-        return False
-
-
-def admitted(cluster: SupervisedCluster, member: SupervisedMember) -> set[str]:
-    """Make a member the leader, and return the users with a key file that can log on."""
-    transfer(cluster.config, member.id, timeout_s=TIMEOUT_S)
-    return {file.stem for file in Path().glob("*.key") if logs_on(member, file.stem, file)}
 
 
 @pytest.mark.smoke

@@ -25,7 +25,7 @@ from seriatim.tools.drill.traders import Traders
 from seriatim.venue.supervisor.cluster import SupervisedCluster
 from seriatim.venue.supervisor.process import SupervisedProcess
 from seriatim.venue.supervisor.venue import SupervisedVenue
-from tests.cluster.test_replicated_users import admitted, give_own_files, list_users
+from tests.cluster.users_files import admitted, give_own_files, list_users
 from tests.command_line import run_main
 from tests.recorder.recorder_help import logged, replayed_events
 from tests.waiting import TIMEOUT_S, wait_for

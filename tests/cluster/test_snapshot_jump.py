@@ -11,13 +11,12 @@ from seriatim.recorder import Recorder
 from seriatim.recorder.builder.log_builder import LogBuilder
 from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.event_log.layout import segments
-from tests.cluster.test_catch_up import BLOCKS, KEY, Members, log, members
-from tests.cluster.test_publisher_state import config, name_publishers, publish, state_from_the_start
+from tests.cluster.member_journals import BLOCKS, KEY, Members
+from tests.cluster.member_publishers import config, publish, state_from_the_start
 from tests.waiting import wait_for
 
-pytestmark = pytest.mark.system
+pytestmark = [pytest.mark.system, pytest.mark.usefixtures("name_publishers")]
 
-__all__ = ["log", "members", "name_publishers"]  # fixtures
 
 SNAPSHOT_INDEX = 25
 

@@ -34,19 +34,23 @@ from seriatim.sequencer.recovery.overrides import seal
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.process import SupervisedProcess
 from tests.bus.bus_help import has_logged
-from tests.cluster.cluster_help import header_hashes, new_cluster, standby_process, trade, wait_queried, wait_shown
-from tests.cluster.test_catch_up import BLOCKS, KEY, Members, corrupt, log  # noqa: F401 - a fixture
-from tests.cluster.test_late_skips import advance, put_skip, running_recorder, state_with_skip
+from tests.cluster.cluster_help import (
+    header_hashes,
+    new_cluster,
+    standby_process,
+    standby_status,
+    trade,
+    wait_queried,
+    wait_shown,
+)
+from tests.cluster.member_journals import BLOCKS, KEY, Members, corrupt
+from tests.cluster.skips import advance, put_skip, running_recorder, state_with_skip
 from tests.command_line import error_of
 from tests.journal.journal_chain import chain
 from tests.waiting import TIMEOUT_S, wait_for
 
 FOLLOWER = {"role": "follower", "state": "running", "term": 2, "leader": 1, "peers": [], "logic_version": 7}
 FOLLOWER |= {"voters": [1, 2, 3], "learners": [], "last_id": 3, "membership_version": [0, 0]}
-
-
-def standby_status(file: Path) -> dict[str, Any]:
-    return cluster_status(load_cluster(file), TIMEOUT_S)["standbys"][0]
 
 
 @pytest.mark.system
@@ -96,7 +100,7 @@ def test_a_standby_and_its_recorder_follow_through_failures_and_report_the_lag(t
 
 
 @pytest.fixture
-def members(tmp_path: Path, log: list[bytes], monkeypatch: pytest.MonkeyPatch) -> Iterator[Members]:  # noqa: F811
+def members(tmp_path: Path, log: list[bytes], monkeypatch: pytest.MonkeyPatch) -> Iterator[Members]:
     """The journals of three members and of standby 101. `own` is the standby's journal."""
     monkeypatch.setattr(sources, "SNAPSHOT_DELAY_S", 0.0)
     monkeypatch.setattr(sources, "STALL_S", TIMEOUT_S)  # do not switch sources on a slow machine

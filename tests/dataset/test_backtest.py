@@ -9,7 +9,7 @@ import subprocess
 import sys
 import threading
 import time
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterator
 from decimal import Decimal
 from functools import partial
 from pathlib import Path
@@ -46,48 +46,22 @@ from seriatim.engine import (
 from seriatim.errors import ConfigError, InvalidMoment, NoAnswer
 from seriatim.journal import JournalError
 from seriatim.marketdata import AsyncReceiver
-from seriatim.schemas import CancelOn, Roles, SelfTradePrevention, Tick, TradeKind
+from seriatim.schemas import CancelOn, Roles, SelfTradePrevention, TradeKind
 from seriatim.tools.commands.journal.snapshot import write_snapshot
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.command_line import output_of
 from tests.dataset.imported import AAPL, DATA, ROOT, import_file, needs_data
+from tests.dataset.recorded_markets import ELM, OAK, Timed, buy, idle, record, sell
 from tests.dataset.written_venue import START_NS, WrittenVenue, write_random_venue
 from tests.recorder.recorder_help import remove_segments
 from tests.recorder.service_records import reserving
 
-OAK, ELM = Instrument(7, "OAK", Decimal(1), Decimal(1)), Instrument(9, "ELM", Decimal(1), Decimal(1))
 IOC: dict[str, Any] = {"time_in_force": TimeInForce.IMMEDIATE_OR_CANCEL}
 DAY_S = 86_400
-Timed = Iterable[tuple[float, Command]]
-
-
-def buy(cl_ord_id: int, quantity: int, price: int | None, **terms: Any) -> NewOrder:
-    return NewOrder(cl_ord_id, OAK.id, Side.BUY, quantity, price, **terms)
-
-
-def sell(cl_ord_id: int, quantity: int, price: int | None, **terms: Any) -> NewOrder:
-    return NewOrder(cl_ord_id, OAK.id, Side.SELL, quantity, price, **terms)
-
-
-def record(folder: Path, commands: Timed, end_s: float = 10) -> Path:
-    """Write a journal in which one session sends commands, at seconds since the start."""
-    with (venue := WrittenVenue(folder / "recorded")).epoch():
-        venue.log_on(1)
-        for time_s, command in [(0, OAK), *commands]:
-            if pause_ns := START_NS + round(time_s * 1e9) - venue.time_ns:
-                venue.end_block(pause_ns)
-            venue.send(1, command)
-        venue.end_block(START_NS + round(end_s * 1e9) - venue.time_ns)
-        venue.send_bytes(0, Tick().encode())
-    return venue.folder
 
 
 def now_s() -> float:
     return (time.time_ns() - START_NS) / 1e9
-
-
-async def idle() -> None:
-    await asyncio.Event().wait()
 
 
 async def send_at(commands: Timed) -> None:

@@ -12,7 +12,7 @@ from seriatim.journal import JournalReader
 from seriatim.marketdata import AsyncReceiver, Books, UpdateKind
 from seriatim.recorder.ledger import LedgerReplica
 from seriatim.simulator.loop.market import Publisher
-from tests.dataset.test_backtest import buy, idle, record, sell
+from tests.dataset.recorded_markets import buy, idle, record, sell
 from tests.dataset.written_venue import write_random_venue
 
 

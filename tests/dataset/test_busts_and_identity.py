@@ -15,7 +15,7 @@ from seriatim.engine import AmendInstrument, BustTrade, DelistInstrument, Instru
 from seriatim.errors import ConfigError
 from tests.command_line import output_of
 from tests.dataset.timed_journals import OAK, scripted, write
-from tests.examples.test_journal_questions import ROOT, Day
+from tests.examples.questions_guide import ROOT, Day
 
 AMENDMENT_SEQ = 15
 

@@ -37,8 +37,8 @@ from seriatim.tools.commands.journal.snapshot import write_snapshot
 from tests.command_line import error_of, output_of, run_main
 from tests.dataset import timed_journals as timed
 from tests.dataset.timed_journals import ELM, OAK, SECOND, Entry, scripted, write
+from tests.golden.journals import KEY, NAMES, unpacked
 from tests.golden.reference_replica import ReferenceReplica
-from tests.golden.test_golden import KEY, NAMES, unpacked
 from tests.recorder.recorder_help import record_once
 from tests.tiers import short_and_long
 

@@ -27,8 +27,8 @@ from seriatim.engine import (
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.command_line import output_of
 from tests.dataset.funded_venue import ALICE, BOB, MARKETS, final_balances, open_markets, summed_postings
-from tests.dataset.test_play import play, up_to_date_journal
-from tests.dataset.test_tables import rows_of
+from tests.dataset.playback import play, up_to_date_journal
+from tests.dataset.table_checks import rows_of
 from tests.dataset.written_venue import OPERATOR, WrittenVenue
 
 ETHER = "12345678901234.000000000000000001"

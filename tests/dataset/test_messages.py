@@ -17,14 +17,13 @@ from seriatim.recorder.follow.commands import Commands
 from seriatim.recorder.ledger import LedgerReplica
 from seriatim.schemas import Publish, Roles, ServiceFailure, ServiceMark, ServiceState
 from seriatim.tools.commands.journal.decode import CommandDecoder
+from tests.bus.messages import FIX_LIKE
 from tests.command_line import output_of
 from tests.dataset.written_venue import INSTRUMENTS, WrittenVenue
 from tests.recorder.service_records import reserving
-from tests.tools.journal.test_dump import lines_by_python
+from tests.tools.journal.dumps import lines_by_python
 
 SERVICE, TRADER, FIRST_SEQ = 1, 2, 5
-FIX_LIKE = "t" * ord("1"), b"=\x0135=D\x0111=forged\x0141=forged\x01"
-"""A message whose first byte, the topic's length, is a digit, like that of a FIX gateway's fields."""
 BINARY = bytes(range(256))
 
 

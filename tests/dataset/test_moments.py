@@ -52,8 +52,8 @@ from seriatim.venue.supervisor.node import SupervisedNode
 from tests.command_line import error_of, output_of
 from tests.dataset import timed_journals as timed
 from tests.dataset.timed_journals import ELM, OAK, START_NS, USERS, ns, write
+from tests.golden.journals import KEY, NAMES, unpacked
 from tests.golden.reference_replica import ReferenceReplica
-from tests.golden.test_golden import KEY, NAMES, unpacked
 from tests.waiting import TIMEOUT_S, wait_for
 
 ENTRIES = timed.random_entries(1, 400)

@@ -7,7 +7,6 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from decimal import Decimal
 from pathlib import Path
-from typing import Any
 
 import pytest
 
@@ -20,9 +19,10 @@ from seriatim.engine import EventKind, Instrument, NewOrder, ReplaceOrder, Repor
 from seriatim.recorder.replica import RecordingReplica
 from seriatim.tools.commands.journal.snapshot import write_snapshot
 from seriatim.venue.supervisor.node import SupervisedNode
-from tests.command_line import SERIATIM, error_of, output_of
+from tests.command_line import SERIATIM, error_of
 from tests.dataset.exchange_model import OPEN_NS, as_itch, itch_add, random_day
 from tests.dataset.imported import import_file, save
+from tests.dataset.playback import play, up_to_date_journal
 from tests.dataset.written_venue import WrittenVenue, write_random_venue
 from tests.recorder.recorder_help import WatchedRecorder, remove_segments
 from tests.waiting import TIMEOUT_S, wait_for
@@ -45,22 +45,9 @@ def recorder_of(node: SupervisedNode, log: Path, *options: str) -> Iterator[None
         yield
 
 
-def up_to_date_journal(node: SupervisedNode) -> Path:
-    """Return the node's journal once every acknowledged command is visible in it.
-
-    A node publishes each block before it writes the next, so a new logon acts as a barrier.
-    """
-    with Client(node.client_config(timeout_s=TIMEOUT_S)):
-        return node.journal
-
-
 def import_rows(folder: Path, *rows: str) -> Path:
     import_file(save(folder, HEADER + "\n".join(rows)), folder / "recorded")
     return folder / "recorded"
-
-
-def play(node: SupervisedNode, journal: Path, *options: object) -> dict[str, Any]:
-    return json.loads(output_of("journal", "play", journal, "--aeron-dir", node.aeron_dir, "--json", *options))
 
 
 def books(journal: Path) -> dict[str, list]:

@@ -39,10 +39,10 @@ from tests.dataset.funded_venue import (
     write_funded_venue,
 )
 from tests.dataset.imported import AAPL, import_file, needs_data
-from tests.dataset.test_tables import assert_matches_the_reference, rows_of
+from tests.dataset.table_checks import assert_matches_the_reference, rows_of
 from tests.dataset.written_venue import OPERATOR, WrittenVenue
 from tests.recorder.recorder_help import remove_segments
-from tests.tools.journal.test_dump import dump, events_by_seq, lines_by_python
+from tests.tools.journal.dumps import dump, events_by_seq, lines_by_python
 
 
 @pytest.fixture(scope="module")

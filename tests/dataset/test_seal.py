@@ -34,9 +34,9 @@ from seriatim.tools.drill.damage.originals import LAYOUTS, SEGMENT_BYTES, make_o
 from tests.command_line import error_of, output_of, run_main
 from tests.dataset.written_venue import INSTRUMENTS, WrittenVenue
 from tests.files import file_contents
-from tests.golden.test_golden import HERE as GOLDEN
-from tests.golden.test_golden import KEY as GOLDEN_KEY
-from tests.golden.test_golden import NAMES, unpacked
+from tests.golden.journals import HERE as GOLDEN
+from tests.golden.journals import KEY as GOLDEN_KEY
+from tests.golden.journals import NAMES, unpacked
 from tests.journal.journal_chain import fill
 from tests.waiting import TIMEOUT_S
 

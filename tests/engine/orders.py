@@ -18,6 +18,8 @@ from seriatim.engine import (
 BUY, SELL = Side.BUY, Side.SELL
 GTC, IOC, FOK = TimeInForce.GOOD_TILL_CANCEL, TimeInForce.IMMEDIATE_OR_CANCEL, TimeInForce.FILL_OR_KILL
 ME, OTHER = 7, 8
+RICH, POOR = "C074258", "C088775"
+"""Two names with the same hash."""
 
 
 def limit(cl_ord_id, side, quantity, price, time_in_force=GTC, *, instrument=1):

@@ -15,8 +15,7 @@ from seriatim.engine import (
     events_of,
 )
 from tests.engine.orders import BUY, ME, OTHER, SELL
-from tests.engine.test_arrays import new_engine, terms
-from tests.engine.test_differential_plain import random_flow
+from tests.engine.plain_flows import new_engine, random_flow, terms
 
 STEP_NS = 1_000
 

@@ -25,20 +25,8 @@ from seriatim.engine import (
     row_bytes,
 )
 from tests.engine.orders import BUY, ME, OTHER, SELL, limit
-from tests.engine.test_differential_plain import random_flow
+from tests.engine.plain_flows import new_engine, random_flow, terms
 from tests.waiting import TIMEOUT_S
-
-
-def new_engine() -> Engine:
-    engine = Engine()
-    for instrument in (1, 2):
-        engine.define_instrument(instrument, f"OAK{instrument}", tick_size=Decimal("0.01"), lot_size=Decimal(1))
-    return engine
-
-
-def terms(_id):
-    """The instrument lookup for `events_of`, which these tests must not need."""
-    raise AssertionError("no instrument is defined by a row")
 
 
 @pytest.mark.parametrize(
@@ -180,7 +168,7 @@ def test_threads_that_share_an_engine_are_serialised():
 @pytest.mark.system
 def test_the_outcome_is_the_same_in_every_process():
     program = (
-        "from tests.engine.test_arrays import *\n"
+        "from tests.engine.plain_flows import new_engine, random_flow\n"
         "engine = new_engine()\n"
         "[engine.apply(*step) for step in random_flow(seed=3, count=500)]\n"
         "print(engine.outcome_hash)"

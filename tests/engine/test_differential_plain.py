@@ -4,7 +4,6 @@ logic versions 1 to 3. `test_differential_steps.py` covers all commands.
 
 from decimal import Decimal
 
-import numpy as np
 import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
@@ -21,6 +20,7 @@ from seriatim.engine import (
 )
 from seriatim.engine.reference import ReferenceEngine
 from tests.engine.orders import book
+from tests.engine.plain_flows import engine_pair, random_flow
 from tests.tiers import short_and_long
 
 pytestmark = pytest.mark.slow
@@ -82,15 +82,6 @@ SESSIONS = mostly(st.integers(1, 2), U32)
 
 
 VERSIONS = [2, 1, 3]
-
-
-def engine_pair(orders_max: int = 1 << 22, version: int = 2) -> tuple[Engine, ReferenceEngine]:
-    settings = {"orders_max": orders_max, "logic_version": version}
-    engines = Engine(**settings), ReferenceEngine(**settings)
-    for engine in engines:
-        for instrument in (1, 2):
-            engine.define_instrument(instrument, f"OAK{instrument}", tick_size=Decimal("0.01"), lot_size=Decimal(1))
-    return engines
 
 
 def swap_snapshots(native: Engine, reference: ReferenceEngine) -> tuple[Engine, ReferenceEngine]:
@@ -162,31 +153,6 @@ def test_any_bytes_give_the_same_events_and_hash(messages):
         assert events
     assert_same_state(native, reference)
     swap_snapshots(native, reference)
-
-
-def random_flow(
-    seed: int, count: int
-) -> list[tuple[int, NewOrder | CancelOrder | ReduceOrder | ReplaceOrder | MassCancel]]:
-    """Generate a session with about fifty live orders and occasional far-away prices."""
-    rng = np.random.default_rng(seed)
-    flow = []
-    for cl_ord_id in range(1, count + 1):
-        session, kind = int(rng.integers(1, 4)), rng.random()
-        earlier = max(1, cl_ord_id - int(rng.integers(1, 120)))
-        far_offset = 10 ** int(rng.integers(3, 12)) if rng.random() < 0.03 else 0
-        price, quantity = 1_000 + int(rng.integers(-6, 7)) + far_offset, int(rng.integers(1, 12))
-        if kind < 0.6:
-            terms = int(rng.integers(1, 3)), int(rng.integers(1, 3)), quantity, price
-            flow.append((session, NewOrder(cl_ord_id, *terms, time_in_force=int(rng.choice([1, 1, 1, 3, 4])))))
-        elif kind < 0.8:
-            flow.append((session, CancelOrder(earlier)))
-        elif kind < 0.9:
-            flow.append((session, ReduceOrder(earlier, quantity)))
-        elif kind < 0.995:
-            flow.append((session, ReplaceOrder(cl_ord_id, earlier, price, quantity)))
-        else:
-            flow.append((session, MassCancel()))
-    return flow
 
 
 @short_and_long("count", 3_000, 15_000)

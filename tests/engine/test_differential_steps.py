@@ -13,28 +13,10 @@ from hypothesis import strategies as st
 from seriatim.engine import LOGIC_VERSION, Event, Triggered
 from seriatim.engine.reference import ReferenceEngine
 from tests.engine.differential import DifferentialChecker, first_difference, shrink
+from tests.engine.drawn_sessions import SESSIONS
 from tests.engine.random_steps import ADMIN_RATIOS, Step, perform, source, step
 from tests.engine.soak import SeededChooser, parse_steps
 from tests.tiers import short_and_long
-
-
-class HypothesisChooser:
-    """A `Chooser` backed by Hypothesis."""
-
-    def __init__(self, draw: Any) -> None:
-        self._draw = draw
-
-    def among(self, values: Any) -> Any:
-        return self._draw(st.sampled_from(values))
-
-    def number(self, minimum: int, maximum: int) -> int:
-        return self._draw(st.integers(minimum, maximum))
-
-
-SESSIONS = st.sampled_from(ADMIN_RATIOS).flatmap(
-    lambda admin_ratio: st.lists(st.composite(lambda draw: step(HypothesisChooser(draw), admin_ratio))(), max_size=60)
-)
-"""Random trading sessions: lists of steps."""
 
 
 @short_and_long("examples", 40, 150)

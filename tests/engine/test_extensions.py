@@ -13,11 +13,10 @@ from seriatim.engine.accounts import candidates, number_or_digest
 from seriatim.engine.errors import FieldOutOfRangeError
 from tests.bus.funded_market import funded_market
 from tests.engine.differential import DifferentialChecker, sections_of
+from tests.engine.orders import POOR, RICH
 from tests.engine.random_steps import Opened, Step
 from tests.tiers import short_and_long
 
-RICH, POOR = "C074258", "C088775"
-"""Two names with the same hash."""
 DIGESTS: dict[str, Any] = {name: number_or_digest(name.encode()) for name in (RICH, POOR)}
 HASH, *SPARE = candidates(DIGESTS[POOR])
 OWNERS = {7: "desk", 8: "other"}

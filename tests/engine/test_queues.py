@@ -5,8 +5,8 @@ import pytest
 
 from seriatim.engine import CancelOrder, Engine, MassCancel, NewOrder, QueuePosition, ReduceOrder, ReplaceOrder, Side
 from tests.engine.orders import BUY, ME, OTHER, SELL, limit
-from tests.engine.test_arrays import new_engine as native_engine
-from tests.engine.test_differential_plain import engine_pair, random_flow
+from tests.engine.plain_flows import engine_pair, random_flow
+from tests.engine.plain_flows import new_engine as native_engine
 
 
 def ids_and_leaves(engine, price, side=BUY, instrument=1):

@@ -38,10 +38,10 @@ from seriatim.engine.settings import (
 from seriatim.engine.state.engine_state import EngineState, RiskEntry
 from seriatim.engine.state.snapshot.packing import crc32c
 from tests.engine.differential import DifferentialChecker, sections_of
+from tests.engine.drawn_sessions import SESSIONS
 from tests.engine.harness import ME, OTHER, SECOND, EngineHarness
 from tests.engine.random_steps import ADMIN_RATIOS, step
 from tests.engine.soak import SeededChooser
-from tests.engine.test_differential_steps import SESSIONS
 
 SESSION, ACCOUNT = RiskScope.SESSION, RiskScope.ACCOUNT
 

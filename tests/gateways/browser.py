@@ -120,3 +120,10 @@ class Browser:
     def screenshot(self, path: Path) -> None:
         """Save a screenshot."""
         path.write_bytes(base64.b64decode(self.call("Page.captureScreenshot")["data"]))
+
+
+def log_in(browser: Browser, port: int, key: str) -> None:
+    browser.open(f"http://127.0.0.1:{port}/")
+    browser.write("#key", key)
+    browser.press("Enter", 13, "\r")
+    browser.until("document.querySelector('#instrument').value")

@@ -8,14 +8,16 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+from click.testing import CliRunner
 from websockets.sync.client import ClientConnection, connect
 
 from seriatim.marketdata import JournalBooks
+from seriatim.tools.commands import admin as admin_commands
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.services import PublisherProcess
 from tests.gateways.deployment import Deployment
 from tests.gateways.http_venue import KEYS, HttpClient, Response, http_venue
-from tests.waiting import wait_for
+from tests.waiting import TIMEOUT_S, wait_for
 
 
 @contextmanager
@@ -117,3 +119,10 @@ def market(folder: Path, extra: str = "") -> Iterator[MarketVenue]:
         venue = MarketVenue(deployment, web, publisher, port)
         wait_for(lambda: venue.query("OAK/bars").status == 200)  # from now on the gateway sees every trade
         yield venue
+
+
+def admin(venue: MarketVenue, line: str) -> str:
+    """Run `seriatim admin instrument`, and return its output or error."""
+    arguments = ["instrument", *line.split(), "--aeron-dir", venue.deployment.aeron_dir, "--timeout", str(TIMEOUT_S)]
+    result = CliRunner().invoke(admin_commands.command, arguments)
+    return result.output + str(result.exception or "")

@@ -22,10 +22,10 @@ from seriatim.marketdata import Receiver
 from seriatim.recorder.replay import table_source
 from seriatim.venue.supervisor.helpers import free_port
 from tests.gateways.deployment import SELL, Deployment, order, request
-from tests.gateways.http.test_stream import receive, stream
+from tests.gateways.fix.market_data import TRADES_REQUEST
+from tests.gateways.http.web_sockets import receive, stream
 from tests.gateways.http_venue import KEYS, HttpClient, http_venue, write_http_config
-from tests.gateways.market_venue import MarketVenue, Subscriber, market, open_socket
-from tests.gateways.test_life_cycle import TRADES_REQUEST, admin
+from tests.gateways.market_venue import MarketVenue, Subscriber, admin, market, open_socket
 from tests.idling import idling
 from tests.recorder.recorder_help import recording
 from tests.waiting import TIMEOUT_S, wait_for

@@ -12,10 +12,10 @@ from seriatim.gateways.fix.client import FixClient
 from seriatim.tools.commands import admin as admin_commands
 from seriatim.venue.supervisor.helpers import free_port
 from tests.gateways.deployment import SELL, order, request
-from tests.gateways.market_venue import MarketVenue, market
+from tests.gateways.fix.market_data import TRADES_REQUEST
+from tests.gateways.market_venue import MarketVenue, admin, market
 from tests.waiting import TIMEOUT_S, wait_for
 
-TRADES_REQUEST = [(262, "trades"), (263, 1), (264, 0), (265, 1), (267, 1), (269, 2), (146, 1), (55, "OAK")]
 IDS = map(str, count())
 
 
@@ -23,13 +23,6 @@ IDS = map(str, count())
 def venue(tmp_path_factory: pytest.TempPathFactory) -> Iterator[MarketVenue]:
     with market(tmp_path_factory.mktemp("life")) as venue:
         yield venue
-
-
-def admin(venue: MarketVenue, line: str) -> str:
-    """Run `seriatim admin instrument`, and return its output or error."""
-    arguments = ["instrument", *line.split(), "--aeron-dir", venue.deployment.aeron_dir, "--timeout", str(TIMEOUT_S)]
-    result = CliRunner().invoke(admin_commands.command, arguments)
-    return result.output + str(result.exception or "")
 
 
 def trade(venue: MarketVenue, desk: FixClient, symbol: str, quantity: int, price: str) -> None:

@@ -8,10 +8,9 @@ import pytest
 from seriatim.client import Link
 from seriatim.client._named_sessions import gateway_sessions, session_key
 from seriatim.engine import NewOrder, Side
-from tests.gateways.http.test_stream import receive, stream
-from tests.gateways.http.test_trade_socket import PLACE, call, live_prices, trading
+from tests.gateways.exchange import GATEWAY_VENUE, key, running_exchange
+from tests.gateways.http.web_sockets import PLACE, call, live_prices, receive, stream, trading
 from tests.gateways.http_venue import HttpClient, http_venue
-from tests.gateways.test_users import GATEWAY_VENUE, key, running_exchange
 from tests.previous_release import COMMAND, needs_previous
 from tests.waiting import TIMEOUT_S, wait_for
 

@@ -6,9 +6,10 @@ import pytest
 
 from seriatim import Client, ClientConfig
 from seriatim._core import bus
-from tests.dataset.test_messages import FIX_LIKE
+from tests.bus.messages import FIX_LIKE
 from tests.gateways.deployment import SELL, Deployment, deployed, log_on, order, request
-from tests.gateways.http.test_idempotency import C, http_venue, live_quantities, post
+from tests.gateways.http.keyed_orders import C, live_quantities, post
+from tests.gateways.http_venue import http_venue
 from tests.waiting import TIMEOUT_S
 
 pytestmark = pytest.mark.system

@@ -11,8 +11,8 @@ from seriatim.engine import Asset, BustTrade, Deposit, FundedInstrument, Instrum
 from seriatim.venue.supervisor.helpers import free_port
 from tests.bus.bus_help import run_command
 from tests.gateways.deployment import BUY, SELL, LongTimeoutClient, order
+from tests.gateways.exchange import key, running_exchange
 from tests.gateways.market_venue import MarketVenue, market
-from tests.gateways.test_users import key, running_exchange
 from tests.waiting import wait_for
 
 pytestmark = pytest.mark.system

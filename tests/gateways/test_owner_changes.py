@@ -10,17 +10,16 @@ from websockets.exceptions import ConnectionClosed
 
 from seriatim._transport.recorder_query import UNSIGNED, Form, RecorderQuery
 from seriatim.client import Client, administer
-from seriatim.client._named_sessions import FIX_SESSION, GatewaySession, gateway_sessions, named_sessions
+from seriatim.client._named_sessions import FIX_SESSION, gateway_sessions, named_sessions
 from seriatim.engine import NewOrder, SetUserStatus, Side, UserAction
 from seriatim.errors import Disconnected, FixLogonRefused
 from seriatim.gateways.fix.client import FixClient
 from seriatim.schemas import FixSessionsRequest
 from tests.bus.bus_help import has_logged, popen
-from tests.command_line import output_of
 from tests.gateways.deployment import BUY, TIME, LongTimeoutClient, order, request
-from tests.gateways.http.test_trade_socket import trading
+from tests.gateways.exchange import GATEWAY_VENUE, Exchange, admin, configure, key, running_exchange, sessions
+from tests.gateways.http.web_sockets import trading
 from tests.gateways.http_venue import KEYS
-from tests.gateways.test_users import GATEWAY_VENUE, Exchange, key, running_exchange
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = pytest.mark.system
@@ -47,19 +46,6 @@ def n(monkeypatch: pytest.MonkeyPatch) -> int:
     return number
 
 
-def admin(exchange: Exchange, *arguments: str) -> None:
-    output_of("admin", *arguments, "--aeron-dir", exchange.client().config.aeron_dir)
-
-
-def configure(exchange: Exchange, kind: str, tables: str, *, restarts: bool = False) -> None:
-    (exchange.folder / f"{kind}.toml").write_text(GATEWAY_VENUE + tables)
-    if restarts:
-        (gateway := getattr(exchange, f"{kind}_gateway")).terminate(TIMEOUT_S)
-        gateway.start()
-    else:
-        admin(exchange, "reload")
-
-
 def clients(n: int, user: str | None) -> str:
     desk = "" if user is None else f'[client.D{n}]\nuser = "{user}"\n'
     return f'[client.A{n}]\ndrop-copy-of = ["D{n}"]\n{desk}'
@@ -71,10 +57,6 @@ def firm(exchange: Exchange, sender: str, **settings: Any) -> FixClient:
 
 def sell(exchange: Exchange, price: int) -> None:
     exchange.execute(NewOrder(1, 1, Side.SELL, 1, price * 100))
-
-
-def sessions(exchange: Exchange) -> list[GatewaySession]:
-    return gateway_sessions(exchange.client().config)
 
 
 def owners_of_orders(exchange: Exchange, n: int) -> list[str]:

@@ -18,9 +18,8 @@ from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.process import SupervisedProcess
 from seriatim.venue.supervisor.services import GatewayProcess
 from tests.gateways.deployment import BUY, Deployment, order, request, self_signed
-from tests.gateways.http.raw_client import UPGRADE
-from tests.gateways.http.test_market import is_closed
-from tests.gateways.http.test_trade_socket import ORDER, PLACE, call
+from tests.gateways.http.raw_client import UPGRADE, is_closed
+from tests.gateways.http.web_sockets import ORDER, PLACE, call
 from tests.gateways.http_venue import KEYS, HttpClient, drops, write_http_config
 from tests.waiting import TIMEOUT_S, wait_for
 

@@ -18,7 +18,7 @@ from seriatim.journal import Meta
 from seriatim.marketdata import MarketReplica
 from seriatim.sequencer.recovery.overrides import read_overrides
 from tests.cargo import ROOT
-from tests.golden.test_golden import HERE, NAMES, recorded_results, unpacked
+from tests.golden.journals import HERE, NAMES, recorded_results, unpacked
 from tests.waiting import TIMEOUT_S
 
 pytestmark = [pytest.mark.soak, pytest.mark.timeout(1_800)]  # the first test installs a toolchain and compiles

@@ -1,7 +1,6 @@
 """Journals written by earlier releases: the current code must reproduce their results."""
 
 import lzma
-import tarfile
 import time
 from decimal import Decimal
 from itertools import islice
@@ -46,13 +45,11 @@ from seriatim.tools.commands.journal.state import journal_state, replayed_journa
 from seriatim.tools.drill.coverage import packed_blocks
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.engine.differential import sections_of
+from tests.golden.journals import HERE, KEY, NAMES, recorded_results, unpack, unpacked
 from tests.golden.reference_replica import ReferenceReplica
 from tests.recorder.recorder_help import record_once
 from tests.waiting import TIMEOUT_S
 
-HERE = Path(__file__).parent
-KEY = b"golden"
-NAMES = sorted(path.name.removesuffix(".tar.xz") for path in HERE.glob("*.tar.xz"))
 SCHEMA_VERSIONS = {
     "day": 2,
     "halts": 3,
@@ -84,25 +81,6 @@ def name(request: pytest.FixtureRequest) -> str:
 def journal(name: str, tmp_path: Path) -> Path:
     """The unpacked golden journal."""
     return unpacked(name, tmp_path)
-
-
-def unpacked(name: str, into: Path) -> Path:
-    return unpack(HERE / f"{name}.tar.xz", into / "journal")
-
-
-def unpack(file: Path, folder: Path) -> Path:
-    folder.mkdir()
-    with tarfile.open(file) as archive:
-        for member in archive:
-            content = archive.extractfile(member)
-            assert content is not None
-            (folder / member.name).write_bytes(content.read())
-    return folder
-
-
-def recorded_results(name: str) -> dict[str, str]:
-    """Return the results recorded when the journal was written."""
-    return dict(line.split() for line in (HERE / f"{name}.txt").read_text().splitlines())
 
 
 def test_a_replay_reproduces_the_recorded_results(name: str, journal: Path):

@@ -12,7 +12,7 @@ import pytest
 from seriatim.journal import JournalReader
 from seriatim.marketdata import MarketReplica
 from seriatim.schemas import SCHEMA
-from tests.golden.test_golden import HERE, unpacked
+from tests.golden.journals import HERE, unpacked
 
 NEXT_NUMBER = 747
 PACKETS_SHA256 = "ec57034e5a12afca3f7fd95f32662b70d57798ffae08666186bde5a81fee9979"

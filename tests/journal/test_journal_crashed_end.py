@@ -10,8 +10,7 @@ from seriatim.journal.format.layout import TAIL_END_NAME, TAIL_NAME, WAL_INDEX_N
 from seriatim.journal.storage.wal import PAGE_BYTES
 from tests.files import file_contents, flip
 from tests.journal.journal_chain import chain, crash_copy, fill, indices, open_writer, wal_writer, write_blocks
-from tests.journal.test_journal_older_tail import write_tail
-from tests.journal.test_journal_salvage import fail_commit, overwrite, salvaged
+from tests.journal.stored_bytes import fail_commit, overwrite, salvaged, write_tail
 
 INDEXES = {WAL_NAME: WAL_INDEX_NAME, TAIL_NAME: TAIL_END_NAME}
 

@@ -1,29 +1,17 @@
 """The file `tail`, the WAL of older releases: readers follow it, and recovery checkpoints and removes it."""
 
 import os
-import struct
 from pathlib import Path
 
 import pytest
 
-from seriatim.journal import Block, JournalDamaged, JournalReader, JournalWriter, NotAJournal, verify
+from seriatim.journal import JournalDamaged, JournalReader, NotAJournal, verify
 from seriatim.journal.format.layout import TAIL_END_NAME, TAIL_NAME
 from seriatim.journal.maintenance.backup import backup
 from seriatim.journal.storage.bounds import journal_end
-from seriatim.journal.storage.tail import END, PAGE_BYTES, PAGES_RECOVERED_MAX
-from tests.journal.journal_chain import chain, crash_copy, fill, indices, open_writer, write_blocks
-
-
-def write_tail(writer: JournalWriter, count: int) -> list[Block]:
-    """Put blocks into a tail after the writer's segments, as an older release does."""
-    blocks = list(chain(count, writer.position))
-    pages = b"".join(bytes(block.data).ljust(PAGE_BYTES, b"\0") for block in blocks)
-    size_bytes = PAGES_RECOVERED_MAX * PAGE_BYTES
-    (writer.folder / TAIL_NAME).write_bytes(pages.ljust(size_bytes, b"\0"))
-    (writer.folder / TAIL_END_NAME).write_bytes(END.pack(blocks[0].index, blocks[-1].index))
-    for key, value in {b"tail": writer.meta.newest_segment, b"tail_bytes": size_bytes}.items():
-        writer.meta._put(key, struct.pack("<Q", value))
-    return blocks
+from seriatim.journal.storage.tail import END, PAGE_BYTES
+from tests.journal.journal_chain import crash_copy, fill, indices, open_writer, write_blocks
+from tests.journal.stored_bytes import write_tail
 
 
 @pytest.fixture

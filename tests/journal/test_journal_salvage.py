@@ -18,16 +18,11 @@ from tests.command_line import SERIATIM, error_of
 from tests.files import file_contents, flip
 from tests.journal.journal_chain import chain, crash_copy, fill, indices, open_writer, wal_writer, write_blocks
 from tests.journal.member_wal import MemberWal
+from tests.journal.stored_bytes import SYSTEM_PAGE_BYTES, fail_commit, overwrite, salvaged
 from tests.waiting import TIMEOUT_S
 
-PAGE_BYTES = os.sysconf("SC_PAGE_SIZE")
 PAGE_SIZE_OFFSET, ENTRIES_OFFSET, TRANSACTION_OFFSET = 40, 120, 144
 """Offsets in a meta page of LMDB."""
-
-
-def salvaged(folder: Path) -> dict[int, bytes]:
-    with JournalReader(folder, salvage=True) as reader:
-        return {block.index: bytes(block.data) for block in reader}
 
 
 def corrupt_copies(path: Path, data: bytes | memoryview, offset: int = 100) -> None:
@@ -36,21 +31,6 @@ def corrupt_copies(path: Path, data: bytes | memoryview, offset: int = 100) -> N
     changed[offset] ^= 1
     assert bytes(data) in path.read_bytes()
     path.write_bytes(path.read_bytes().replace(data, changed))
-
-
-def overwrite(path: Path, offset: int, data: bytes) -> None:
-    with path.open("r+b") as file:
-        os.pwrite(file.fileno(), data, offset)
-
-
-def fail_commit(folder: Path, block: Block) -> None:
-    """Leave a block in the first segment's pages, without the meta page that commits it."""
-    path = segment_path(folder, 1)
-    meta_pages = path.read_bytes()[: 2 * PAGE_BYTES]
-    os.truncate(path, 1 << 20)
-    with Segment(folder, 1) as segment:
-        segment.put([block])
-    overwrite(path, 0, meta_pages)
 
 
 def test_verify_lists_every_damaged_block_and_a_salvage_saves_all_others(folder: Path, tmp_path: Path):
@@ -92,7 +72,7 @@ def test_a_reader_returns_the_intact_blocks_of_a_short_file_and_the_position_aft
 def test_no_flipped_bit_in_the_structure_of_a_page_crashes_a_reader_or_hides_a_block(folder: Path):
     written = write_blocks(folder, 12, spares=0) + write_blocks(folder, 1, spares=0)
     path, found = segment_path(folder, 1), 0
-    pages = range(0, used_bytes(path), PAGE_BYTES)
+    pages = range(0, used_bytes(path), SYSTEM_PAGE_BYTES)
     for offset in (page + field for page in pages for field in (0, 10, 12, 16, 17, 120, 128, 136, 144)):
         if any(0 <= offset - path.read_bytes().rfind(data) < len(data) for data in written[:12]):
             continue
@@ -124,7 +104,7 @@ def test_a_block_whose_commit_failed_is_not_salvaged(folder: Path, has_successor
     fail_commit(folder, next(chain(1, Position.after(Block(written[4])), messages=1)))
     corrupt_copies(segment_path(folder, 1), written[1])
     if not has_meta_pages:
-        overwrite(segment_path(folder, 1), 0, bytes(2 * PAGE_BYTES))
+        overwrite(segment_path(folder, 1), 0, bytes(2 * SYSTEM_PAGE_BYTES))
     assert list(salvaged(folder).values()) == [written[0], *written[2:]]
 
 
@@ -142,7 +122,7 @@ def test_a_corrupt_entry_count_does_not_commit_a_block(folder: Path, is_successo
 
 def test_a_corrupt_transaction_id_does_not_hide_the_last_commit(folder: Path):
     written = write_blocks(folder, 4, spares=0)
-    flip(segment_path(folder, 1), PAGE_BYTES + TRANSACTION_OFFSET + 6)
+    flip(segment_path(folder, 1), SYSTEM_PAGE_BYTES + TRANSACTION_OFFSET + 6)
     assert list(salvaged(folder).values()) == written
 
 

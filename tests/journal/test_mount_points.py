@@ -21,7 +21,7 @@ from seriatim.journal.storage.bounds import journal_end
 from seriatim.tools.commands.journal.restore import restore
 from tests.cluster.cluster_help import WAL_BYTES
 from tests.cluster.conversion_crashes import CRASH_EXIT_CODE, crash_before, in_child
-from tests.cluster.test_from_journal import ROOT, run_node
+from tests.cluster.conversions import ROOT, run_node
 from tests.command_line import error_of, output_of
 
 pytestmark = pytest.mark.system

@@ -29,6 +29,8 @@ PUBLISHER_LIMIT_TYPE_ID = 1
 """Type id of the Aeron counter that a driver keeps for each publication."""
 
 publisher_counters = partial(counters, type_id=MARKET_COUNTER_TYPE_ID)
+HEARTBEAT_TYPE_ID = 11
+"""Type id of the counter with which Aeron's driver tracks a client's liveness."""
 
 
 @dataclass

@@ -24,8 +24,7 @@ from seriatim.marketdata import AsyncReceiver, Receiver, UpdateKind
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.services import RecorderProcess
 from tests.bus.bus_help import suspended
-from tests.marketdata.market_help import UNKNOWN_ORDER_ID, PublishingVenue, assert_same, market
-from tests.marketdata.test_market_reconnect import HEARTBEAT_TYPE_ID
+from tests.marketdata.market_help import HEARTBEAT_TYPE_ID, UNKNOWN_ORDER_ID, PublishingVenue, assert_same, market
 from tests.waiting import TIMEOUT_S, wait_for
 
 

@@ -20,8 +20,8 @@ from seriatim.marketdata.settings import MARKET_STREAM
 from seriatim.schemas import MarketPacket
 from seriatim.venue.supervisor.helpers import free_port
 from tests.marketdata.market_help import LAG_MAX_S, publisher_counters
+from tests.recorder.live_venue import live_venue
 from tests.recorder.recorder_help import make_journal
-from tests.recorder.test_live_follower import live_venue
 from tests.waiting import wait_for
 
 pytestmark = pytest.mark.system

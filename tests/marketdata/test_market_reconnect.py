@@ -14,13 +14,10 @@ from seriatim.marketdata import Receiver
 from seriatim.schemas import Side
 from seriatim.tools.drill.book_checker import digest_of_engine
 from seriatim.venue.supervisor.helpers import freeze
-from tests.marketdata.market_help import INSTRUMENT, Listener, market
+from tests.marketdata.market_help import HEARTBEAT_TYPE_ID, INSTRUMENT, Listener, market
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = pytest.mark.system
-
-HEARTBEAT_TYPE_ID = 11
-"""Type id of the counter with which Aeron's driver tracks a client's liveness."""
 
 
 def test_a_receiver_misses_no_message_across_a_driver_restart(tmp_path: Path):

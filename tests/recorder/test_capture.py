@@ -33,8 +33,8 @@ from seriatim.recorder.ledger import LedgerReplica
 from seriatim.sequencer.replica import Replica
 from seriatim.tools.synthetic import limit_orders
 from tests.bus.bus_help import instrument, send_all
+from tests.recorder.live_venue import live_venue
 from tests.recorder.recorder_help import caught_up, running
-from tests.recorder.test_live_follower import live_venue
 from tests.waiting import TIMEOUT_S, wait_for
 
 ORDERS = 52_000

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.bus.faults.test_full_disk import on_a_small_disk
 from tests.recorder.recorder_help import make_journal
+from tests.small_disk import on_a_small_disk
 
 pytestmark = [pytest.mark.system, pytest.mark.skipif(os.geteuid() != 0, reason="mounting needs root")]
 

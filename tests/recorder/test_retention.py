@@ -49,7 +49,6 @@ from seriatim.venue.plan import plan_components
 from seriatim.venue.settings_files import api_key
 from seriatim.venue.supervisor.venue import SupervisedVenue
 from tests.bus.bus_help import replayed
-from tests.bus.faults.test_full_disk import on_a_small_disk
 from tests.files import open_files
 from tests.recorder.recorder_help import (
     logged,
@@ -63,6 +62,7 @@ from tests.recorder.recorder_help import (
     take_until,
 )
 from tests.sinks.sink_thread import sink_thread
+from tests.small_disk import on_a_small_disk
 from tests.waiting import TIMEOUT_S, wait_for
 
 log = Log("seriatim.test")

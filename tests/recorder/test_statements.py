@@ -26,7 +26,7 @@ from seriatim.recorder.event_log.statement_index import StatementIndex
 from seriatim.recorder.event_log.statement_reader import StatementReader
 from seriatim.tools.commands.journal.snapshot import write_snapshot
 from tests.dataset import written_venue
-from tests.dataset.test_tables import rows_of
+from tests.dataset.table_checks import rows_of
 from tests.files import flip_all
 from tests.previous_release import PREVIOUS
 from tests.recorder.recorder_help import recording, remove_segments, short_segments

@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from seriatim import Client, ClientConfig
+from seriatim._common.ports import free_ports
 from seriatim.journal.storage.bounds import journal_start
 from seriatim.recorder.event_log.layout import segments
 from seriatim.venue.supervisor.driver import fresh_aeron_dir
@@ -16,7 +17,7 @@ from seriatim.venue.supervisor.process import SupervisedProcess
 from tests.cluster.hosts import Host, Hosts
 from tests.command_line import output_of
 from tests.services.copies import HOSTED, Requests, counters
-from tests.tools.test_up import free_ports, up
+from tests.tools.up_process import up
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = [pytest.mark.system, pytest.mark.serial, pytest.mark.timeout(600)]

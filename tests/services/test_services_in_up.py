@@ -1,15 +1,14 @@
 """`[service.NAME]` in a venue file."""
 
 import re
-import shutil
 import signal
 import time
 from pathlib import Path
 
 import pytest
 
-from seriatim import Client, ClientConfig, subscribe
-from seriatim.auth.keys import write_key
+from seriatim import ClientConfig, subscribe
+from seriatim._common.ports import free_ports
 from seriatim.client import fetch_instruments
 from seriatim.cluster.clients import venue_config
 from seriatim.errors import ConfigError
@@ -19,25 +18,13 @@ from seriatim.venue.file import read_venue_file
 from seriatim.venue.supervisor.driver import fresh_aeron_dir
 from tests.cluster.hosts import Hosts
 from tests.command_line import run_process
-from tests.deploy.test_alert_rules import ALERTS
 from tests.services.copies import HOSTED, counters
-from tests.tools.test_up import free_ports, up
+from tests.services.venue_files import TALLY, tally, write_venue
+from tests.tools.up_process import up
 from tests.waiting import TIMEOUT_S, wait_for
 
-TALLY = '[service.tally]\nclass = "hosted.py:Tally"\n'
+ALERTS = Path(__file__).parents[2] / "deploy/prometheus/alerts.yml"
 AS_ALICE = 'user = "alice"\n[user.alice]\nkey-file = "alice.key"\nroles = ["publish"]\n'
-
-
-def write_venue(folder: Path, text: str) -> None:
-    shutil.copy(HOSTED, folder)
-    write_key(folder / "alice.key")
-    (folder / "venue.toml").write_text(text)
-
-
-def tally(config: ClientConfig) -> tuple[str, int]:
-    with Client(config) as client, subscribe("out", start=client.publish("in", b"x"), config=config) as outputs:
-        output = outputs.receive(TIMEOUT_S)
-    return output.user, int(output.payload)
 
 
 @pytest.mark.parametrize(

@@ -22,7 +22,7 @@ from seriatim.engine import (
 )
 from seriatim.errors import NoRecorder
 from seriatim.simulator import SimulatedVenue
-from tests.dataset.test_backtest import record
+from tests.dataset.recorded_markets import record
 
 BUYER, SELLER = 1, 2
 MARKET = Instrument(20, "BTC/USD", tick_size=Decimal(1), lot_size=Decimal("0.01"))

@@ -9,9 +9,12 @@ from seriatim.client import administer
 from seriatim.tools.testing import NodeProcess
 from tests.bus.bus_help import flow, instrument, run_command, send_all
 from tests.sinks.postgres_server import PostgresServer
+from tests.sinks.redis_server import RedisServer
+from tests.sinks.store_readers import ParquetReader, PostgresReader, RedisReader, StoreReader, new_database
 
 SYMBOLS = "OAK", "007", "..", "=1+1", "a/b%2F*", '"]}'
 """Valid symbols that need escaping in paths, keys or queries."""
+STORES = "postgres", "redis", "parquet"
 
 
 @pytest.fixture(scope="session")
@@ -33,3 +36,18 @@ def postgres() -> Iterator[PostgresServer]:
     """A shared PostgreSQL server. Each test creates its own database on it."""
     with PostgresServer() as server:
         yield server
+
+
+@pytest.fixture(params=STORES)
+def store(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[StoreReader]:
+    """An empty store of each kind."""
+    if request.param == "redis":
+        with RedisServer() as server:
+            yield RedisReader(server, 0)
+    else:
+        yield request.getfixturevalue("database") if request.param == "postgres" else ParquetReader(tmp_path / "tables")
+
+
+@pytest.fixture
+def database(postgres: PostgresServer) -> PostgresReader:
+    return new_database(postgres)

@@ -10,6 +10,7 @@ from typing import Self
 import pytest
 from redis import Redis
 
+from seriatim.sinks.redis import RedisStore
 from seriatim.venue.supervisor.helpers import free_port
 from tests.waiting import wait_for
 
@@ -61,3 +62,7 @@ class RedisServer:
     def __exit__(self, *_: object) -> None:
         self.kill()
         self._scratch.cleanup()
+
+
+def open_store(address: str) -> RedisStore:
+    return RedisStore(address, "a journal")

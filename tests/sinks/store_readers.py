@@ -4,11 +4,13 @@ from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass
 from decimal import Decimal
+from itertools import count
 from pathlib import Path
 from typing import Any, Protocol
 
 import duckdb
 import numpy as np
+from redis import Redis
 
 from seriatim.engine import EventKind, event_values
 from seriatim.journal import JournalReader
@@ -16,6 +18,7 @@ from seriatim.recorder.event_log import EventLog, Events
 from seriatim.schemas import Side
 from seriatim.sequencer.recovery.replay import replay
 from seriatim.sequencer.replica import Replica
+from seriatim.sinks import redis
 from seriatim.sinks.store import Checkpoint, Store
 from seriatim.tools.main import cli
 from tests.sinks.postgres_server import PostgresServer
@@ -24,6 +27,7 @@ from tests.sinks.redis_server import RedisServer
 CENT = Decimal("0.01")
 Trade = tuple[int, Decimal, int, int, int]
 """Trade id, price, quantity, buy order id and sell order id."""
+DATABASE_NUMBERS = count(1)
 
 
 @dataclass(slots=True)
@@ -216,3 +220,15 @@ def quantity_in_book(journal: Path) -> int:
         replay((block.data for block in reader), replica)
         levels = [replica.levels(1, side, 10_000) for side in (Side.BUY, Side.SELL)]
         return sum(int(side_levels["quantity"].sum()) for side_levels in levels)
+
+
+def files_in(folder: Path) -> dict[Path, bytes]:
+    return {path: path.read_bytes() for path in folder.glob("[!s]*/**/*.parquet")}
+
+
+def hashes_of(client: Redis) -> dict[str, Any]:
+    return {key: client.hgetall(key) for key in client.scan_iter(_type="hash", count=10_000) if key != redis.CHECKPOINT}
+
+
+def new_database(postgres: PostgresServer) -> PostgresReader:
+    return PostgresReader(postgres, f"numbered_{next(DATABASE_NUMBERS)}")

@@ -18,10 +18,10 @@ from seriatim.errors import QueryFailed, SeriatimError
 from tests.bus.bus_help import run_command
 from tests.dataset.written_venue import OPERATOR
 from tests.sinks.funded_venue import FundedVenue, assert_has_funds, query
+from tests.sinks.golden_stores import unpack
 from tests.sinks.postgres_server import PostgresServer
 from tests.sinks.redis_server import RedisServer
 from tests.sinks.store_readers import ParquetReader, PostgresReader, RedisReader, write
-from tests.sinks.test_stored_formats import unpack
 
 MOST = 10**12
 """Of ticks, and of lots."""

@@ -29,9 +29,8 @@ from seriatim.sinks.store import Baseline, Checkpoint, Store
 from tests.bus.bus_help import run_command
 from tests.dataset.timed_journals import scripted, write
 from tests.sinks.postgres_server import PostgresServer
-from tests.sinks.redis_server import RedisServer
+from tests.sinks.redis_server import RedisServer, open_store
 from tests.sinks.store_readers import ParquetReader, events_of, write_batch
-from tests.sinks.test_redis import open_store
 
 FIRST_RENAME_SEQ = 14
 POSITIONS = """

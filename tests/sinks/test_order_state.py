@@ -16,10 +16,10 @@ from seriatim.sinks.redis import RedisStore
 from tests.bus.bus_help import instrument
 from tests.gateways.deployment import Deployment
 from tests.gateways.http_venue import HttpClient, http_venue
+from tests.sinks.batches import split_batches
 from tests.sinks.postgres_server import PostgresServer
 from tests.sinks.redis_server import RedisServer
 from tests.sinks.store_readers import events_of, write_batch
-from tests.sinks.test_parquet import split_batches
 from tests.waiting import wait_for
 
 pytestmark = pytest.mark.system

@@ -3,7 +3,6 @@
 import os
 import shutil
 from collections import Counter
-from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from decimal import Decimal
@@ -20,22 +19,13 @@ from seriatim.errors import ConfigError
 from seriatim.recorder.event_log import Events
 from seriatim.sinks import parquet_files
 from seriatim.sinks.parquet import ParquetStore
-from seriatim.sinks.store import Checkpoint, StoreUnavailable
-from tests.bus.faults.test_full_disk import on_a_small_disk
+from seriatim.sinks.store import StoreUnavailable
 from tests.dataset.written_venue import OPERATOR
+from tests.sinks.batches import over_days, split_batches
 from tests.sinks.conftest import SYMBOLS
 from tests.sinks.funded_venue import FundedVenue
-from tests.sinks.store_readers import ParquetReader, events_of, expected_contents, write, write_batch
-
-BEGINNING = Checkpoint(1, 0)
-FIRST_DAY, DAY_NS = np.datetime64("2026-12-24"), 86_400 * 10**9
-
-
-def split_batches(events: Events, count: int, checkpoint: Checkpoint = BEGINNING) -> Iterator[Events]:
-    """Split the events from a checkpoint onwards into `count` batches."""
-    seqs, indices = events.rows["seq"], events.rows["index"]
-    rows = events.rows[(seqs > checkpoint.seq) | ((seqs == checkpoint.seq) & (indices >= checkpoint.event))]
-    return (Events(part, events.listings) for part in np.array_split(rows, count) if len(part))
+from tests.sinks.store_readers import ParquetReader, events_of, expected_contents, files_in, write, write_batch
+from tests.small_disk import on_a_small_disk
 
 
 def test_symbols_stay_text_and_are_escaped_in_paths(log: Path, tmp_path: Path):
@@ -57,18 +47,6 @@ def test_sums_of_prices_are_exact(log: Path, tmp_path: Path):
     assert store.fetch_all("SELECT sum(price * quantity) FROM trades") == [(value,)]
     rows = pq.read_table(store.folder / "trades", columns=["price", "quantity"]).to_pylist()
     assert sum(row["price"] * row["quantity"] for row in rows) == value
-
-
-def files_in(folder: Path) -> dict[Path, bytes]:
-    return {path: path.read_bytes() for path in folder.glob("[!s]*/**/*.parquet")}
-
-
-def over_days(events: Events, days: int) -> Events:
-    """Spread the events evenly over this many days, from `FIRST_DAY`."""
-    rows = events.rows.copy()
-    rows["time_ns"] = FIRST_DAY.astype("datetime64[ns]").astype(np.int64)
-    rows["time_ns"] += (np.arange(len(rows)) * days // len(rows) * DAY_NS).astype(rows["time_ns"].dtype)
-    return Events(rows, events.listings)
 
 
 def test_files_never_change_or_disappear(log: Path, tmp_path: Path):
@@ -235,7 +213,7 @@ import pytest
 from seriatim.sinks.parquet import ParquetStore
 from seriatim.sinks.store import StoreUnavailable
 from tests.sinks.store_readers import write_batch, ParquetReader, events_of, expected_contents
-from tests.sinks.test_parquet import split_batches
+from tests.sinks.batches import split_batches
 
 disk, log = map(Path, sys.argv[1:])
 events, filler = events_of(log), disk / "filler"

@@ -9,24 +9,19 @@ from pathlib import Path
 import pytest
 
 from seriatim.errors import ConfigError
-from seriatim.sinks.redis import RedisStore
 from seriatim.sinks.store import StoreUnavailable
 from seriatim.tools.main import cli
 from seriatim.venue.supervisor.helpers import free_port
 from tests.gateways.deployment import self_signed
+from tests.sinks.batches import split_batches
 from tests.sinks.conftest import SYMBOLS
-from tests.sinks.redis_server import PROGRAM, RedisServer
+from tests.sinks.redis_server import PROGRAM, RedisServer, open_store
 from tests.sinks.store_readers import RedisReader, events_of, expected_contents, write, write_batch
-from tests.sinks.test_parquet import split_batches
 
 pytestmark = pytest.mark.skipif(PROGRAM is None, reason="there is no Redis server on this machine")
 
 ENTRIES_PER_NODE = 100
 """Redis trims a stream in nodes of this many entries."""
-
-
-def open_store(address: str) -> RedisStore:
-    return RedisStore(address, "a journal")
 
 
 def test_an_entry_has_enum_names_and_exact_prices(log: Path):

@@ -21,11 +21,10 @@ from seriatim.sinks.redis import RedisStore, _set_fields
 from seriatim.sinks.redis_script import execute_as_script
 from seriatim.sinks.store import BatchRefused, StoreBusy, StoreUnavailable
 from seriatim.venue.supervisor.helpers import free_port
-from tests.sinks.redis_server import RedisServer
+from tests.sinks.batches import split_batches
+from tests.sinks.redis_server import RedisServer, open_store
 from tests.sinks.sink_thread import sink_thread
 from tests.sinks.store_readers import RedisReader, events_of, expected_contents, write, write_batch
-from tests.sinks.test_parquet import split_batches
-from tests.sinks.test_redis import open_store
 from tests.waiting import wait_for
 
 TRADES = "{seriatim}:trades"

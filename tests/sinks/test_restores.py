@@ -6,7 +6,6 @@ import sys
 from collections.abc import Iterator
 from contextlib import ExitStack, nullcontext
 from functools import partial
-from itertools import count
 from pathlib import Path
 from typing import Any
 
@@ -29,22 +28,19 @@ from tests.bus.bus_help import external_driver
 from tests.recorder.recorder_help import recording
 from tests.sinks.histories import Histories
 from tests.sinks.postgres_server import PostgresServer
-from tests.sinks.redis_server import RedisServer
 from tests.sinks.sink_thread import sink_thread
 from tests.sinks.store_readers import (
     ParquetReader,
     PostgresReader,
-    RedisReader,
     StoreReader,
     events_of,
     expected_contents,
+    new_database,
     write,
     write_batch,
 )
 from tests.waiting import wait_for
 
-STORES = "postgres", "redis", "parquet"
-DATABASE_NUMBERS = count(1)
 TABLES = "instruments", "orders", "trades", "busts", "positions WHERE lots <> 0"
 
 pytestmark = pytest.mark.timeout(300)
@@ -56,21 +52,6 @@ def histories(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Histories]:
         yield Histories(tmp_path_factory.mktemp("histories"), aeron_dir)
 
 
-@pytest.fixture(params=STORES)
-def store(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[StoreReader]:
-    """An empty store of each kind."""
-    if request.param == "redis":
-        with RedisServer() as server:
-            yield RedisReader(server, 0)
-    else:
-        yield request.getfixturevalue("database") if request.param == "postgres" else ParquetReader(tmp_path / "tables")
-
-
-@pytest.fixture
-def database(postgres: PostgresServer) -> PostgresReader:
-    return PostgresReader(postgres, f"restore_{next(DATABASE_NUMBERS)}")
-
-
 def rows_of(postgres: PostgresServer, database: PostgresReader, *tables: str) -> dict[str, set[Any]]:
     return {
         table: set(postgres.fetch_all(f"SELECT * FROM seriatim.{table}", database.name)) for table in tables or TABLES
@@ -79,7 +60,7 @@ def rows_of(postgres: PostgresServer, database: PostgresReader, *tables: str) ->
 
 def rows_from(log: Path, postgres: PostgresServer, *tables: str) -> dict[str, set[Any]]:
     """Return the rows of a new database that has seen only this log."""
-    database = PostgresReader(postgres, f"restore_{next(DATABASE_NUMBERS)}")
+    database = new_database(postgres)
     write(log, database)
     return rows_of(postgres, database, *tables)
 

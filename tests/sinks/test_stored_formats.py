@@ -9,7 +9,6 @@ and a delisting, and the Redis hashes and PostgreSQL dump exported from that log
 """
 
 import json
-import tarfile
 from pathlib import Path
 
 import pyarrow.parquet as pq
@@ -17,13 +16,13 @@ import pytest
 
 from seriatim.engine.funds import read_funds
 from seriatim.errors import ConfigError
-from tests.golden.test_golden import KEY, unpacked
+from tests.golden.journals import KEY, unpacked
 from tests.recorder.recorder_help import record_once
 from tests.sinks.funded_venue import assert_has_funds
+from tests.sinks.golden_stores import unpack
 from tests.sinks.postgres_server import PostgresServer
 from tests.sinks.redis_server import RedisServer
-from tests.sinks.store_readers import ParquetReader, PostgresReader, RedisReader, write
-from tests.sinks.test_take_back import hashes_of
+from tests.sinks.store_readers import ParquetReader, PostgresReader, RedisReader, hashes_of, write
 
 TABLES = "orders", "executions", "trades"
 
@@ -40,16 +39,6 @@ def golden_log(tmp_path_factory: pytest.TempPathFactory) -> Path:
 def stored(request: pytest.FixtureRequest, tmp_path: Path) -> Path:
     """The unpacked stores of each format."""
     return unpack(f"format-{request.param}", tmp_path)
-
-
-def unpack(name: str, folder: Path) -> Path:
-    with tarfile.open(Path(__file__).with_name("golden") / f"{name}.tar.xz") as archive:
-        for member in filter(tarfile.TarInfo.isfile, archive):
-            content = archive.extractfile(member)
-            assert content is not None
-            (folder / member.name).parent.mkdir(parents=True, exist_ok=True)
-            (folder / member.name).write_bytes(content.read())
-    return folder
 
 
 @pytest.mark.system

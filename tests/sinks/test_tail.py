@@ -16,10 +16,9 @@ from seriatim.sinks.parquet import ParquetStore
 from seriatim.sinks.parquet_names import names_of
 from seriatim.sinks.store import Checkpoint
 from tests.recorder.tail_venue import TailVenue
+from tests.sinks.parquet_queries import assert_equals_the_journal
 from tests.sinks.sink_thread import sink_thread
 from tests.sinks.store_readers import ParquetReader, StoreReader, expected_contents, write
-from tests.sinks.test_parquet_names import assert_equals_the_journal
-from tests.sinks.test_restores import database, store  # noqa: F401
 from tests.waiting import TIMEOUT_S, wait_for
 
 
@@ -46,7 +45,7 @@ def test_a_sink_with_once_waits_for_the_rebuild_of_a_lost_tail(tmp_path: Path):
 
 
 @pytest.mark.system
-def test_every_store_tells_a_lost_tail_from_a_restore(tmp_path: Path, store: StoreReader):  # noqa: F811
+def test_every_store_tells_a_lost_tail_from_a_restore(tmp_path: Path, store: StoreReader):
     venue = with_lost_tail(tmp_path, store)
     with pytest.raises(ConfigError, match="ahead of"):
         write(venue.log, store, "--rollback")

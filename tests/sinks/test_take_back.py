@@ -17,10 +17,17 @@ from seriatim.recorder.event_log import Events
 from seriatim.sinks import history, redis, redis_values
 from seriatim.sinks.parquet import ParquetStore
 from seriatim.sinks.store import START, Baseline, Checkpoint, LiveOrder, StoreBusy, StoreUnavailable
-from tests.sinks.redis_server import RedisServer
-from tests.sinks.store_readers import ParquetReader, RedisReader, events_of, expected_contents, write_batch
-from tests.sinks.test_parquet import files_in, over_days, split_batches
-from tests.sinks.test_redis import open_store
+from tests.sinks.batches import over_days, split_batches
+from tests.sinks.redis_server import RedisServer, open_store
+from tests.sinks.store_readers import (
+    ParquetReader,
+    RedisReader,
+    events_of,
+    expected_contents,
+    files_in,
+    hashes_of,
+    write_batch,
+)
 
 TRADES = "{seriatim}:trades"
 
@@ -40,10 +47,6 @@ def baseline_at(events: Events, seq: int) -> Baseline:
     for session, instrument, side, lots in zip(*columns, strict=True):
         positions[session, 0, instrument] += lots if side == "buy" else -lots
     return Baseline(Checkpoint(seq, 0, "a proof"), list(map(instrument_of, events.listings)), orders, dict(positions))
-
-
-def hashes_of(client: Redis) -> dict[str, Any]:
-    return {key: client.hgetall(key) for key in client.scan_iter(_type="hash", count=10_000) if key != redis.CHECKPOINT}
 
 
 @pytest.mark.system

@@ -21,7 +21,7 @@ from seriatim.venue.supervisor.driver import fresh_aeron_dir
 from seriatim.venue.supervisor.thread_states import thread_state
 from tests.cluster.hosts import Hosts, kill_tree, request, trade
 from tests.command_line import SERIATIM
-from tests.services.test_services_in_up import TALLY, tally, write_venue
+from tests.services.venue_files import TALLY, tally, write_venue
 from tests.tidy.repository import text, written
 from tests.waiting import TIMEOUT_S, wait_for
 

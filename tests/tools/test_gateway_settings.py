@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from seriatim._common.ports import free_ports
 from seriatim.errors import ConfigError
 from seriatim.gateways.fix.client import FixClient
 from seriatim.tools.commands.up import check_key_listed
@@ -15,7 +16,6 @@ from seriatim.venue.plan import fix_options, http_options
 from seriatim.venue.settings_files import api_key
 from tests.command_line import SERIATIM
 from tests.gateways.http_venue import HttpClient
-from tests.tools.test_up import free_ports
 from tests.waiting import TIMEOUT_S
 
 

@@ -11,7 +11,7 @@ from seriatim.engine import SetFees, SetHalt
 from seriatim.venue.settings.declared import Declared
 from seriatim.venue.settings.sync import FileSync
 from tests.cluster.settings_model.memory import Crash, MemoryLog, MemoryStore
-from tests.tools.test_venue_file_funds import EXAMPLE, read
+from tests.tools.listings import EXAMPLE, read
 
 NAME = "instrument/BTC/USD"
 

@@ -15,20 +15,8 @@ from seriatim.tools.main import cli
 from seriatim.tools.output import emit
 from seriatim.tools.output.labels import LABELS, field_rows, human, size
 from tests.command_line import run_process
+from tests.tools.readable_output import COLUMNS, assert_readable
 from tests.tools.written_journal import Written
-
-COLUMNS = 80
-RAW_KEY = re.compile(r"^ *[a-z]+[_.][a-z0-9_.]+\b(?!lmdb)")
-"""A first cell such as `replay.seq` or `state_hash`."""
-
-
-def assert_readable(text: str) -> None:
-    """Assert that no line is too wide, nothing is truncated, and no raw key appears."""
-    lines = text.splitlines()
-    assert len(lines) > 2, text
-    assert max(map(len, lines)) <= COLUMNS, text
-    assert not [line for line in lines if RAW_KEY.search(line)], text
-    assert not re.search(r"\w…", text), text
 
 
 @pytest.fixture

@@ -1,16 +1,12 @@
 """`seriatim up` runs a complete venue, and leaves no process after Ctrl-C."""
 
-import json
 import os
 import shutil
 import signal
 import ssl
 import subprocess
 import time
-from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
-from typing import Any
 
 import pytest
 from websockets.sync.client import connect
@@ -34,33 +30,10 @@ from tests.command_line import SERIATIM
 from tests.gateways.deployment import self_signed
 from tests.gateways.http_venue import KEYS, HttpClient
 from tests.recorder.recorder_help import make_journal
+from tests.tools.up_process import children, up
 from tests.waiting import wait_for
 
 pytestmark = pytest.mark.system
-
-
-@contextmanager
-def up(
-    folder: Path, aeron_dir: Path, ports: list[int], host: str = "127.0.0.1", flags: tuple[str, ...] = ()
-) -> Iterator[tuple[subprocess.Popen[str], dict[str, Any]]]:
-    options = zip(("--http", "--fix", "--fix-market-data", "--http-market-data"), ports, strict=True)
-    addresses = [argument for name, port in options for argument in (name, f"{host}:{port}")]
-    command = [*SERIATIM, "up", str(folder), "--aeron-dir", str(aeron_dir), "--json", *addresses, *flags]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
-        try:
-            assert process.stdout is not None
-            yield process, json.loads(process.stdout.readline())
-            process.send_signal(signal.SIGINT)
-            assert process.wait(60) in (0, 130)
-        finally:
-            process.kill()
-
-
-def children(pid: int) -> dict[str, int]:
-    """PIDs of a process's children, by `seriatim` subcommand."""
-    pids = Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
-    command_lines = {child: Path(f"/proc/{child}/cmdline").read_text().split("\0") for child in pids}
-    return {line[line.index("seriatim") + 1]: int(child) for child, line in command_lines.items() if "seriatim" in line}
 
 
 def stack_address(pid: int | str) -> str:

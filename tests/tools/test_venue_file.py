@@ -12,6 +12,7 @@ import pytest
 from structlog.testing import capture_logs
 
 from seriatim import Client, ClientConfig, administer
+from seriatim._common.ports import free_ports
 from seriatim._transport.control import local_processes
 from seriatim.auth.keys import write_key
 from seriatim.client import fetch_instruments
@@ -26,7 +27,7 @@ from seriatim.venue.settings_files import SettingsFiles, create_keys, settings_f
 from tests.command_line import output_of
 from tests.gateways.http_venue import KEYS, HttpClient
 from tests.root.page_reader import blocks, pages
-from tests.tools.test_up import free_ports, up
+from tests.tools.up_process import up
 from tests.waiting import wait_for
 
 EXAMPLE = next(blocks(pages()["operations/venue-file"].read_text())).text

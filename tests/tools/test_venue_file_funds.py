@@ -1,7 +1,6 @@
 """The assets and fees of a venue file, applied to an engine."""
 
 import re
-import tomllib
 from dataclasses import replace
 from decimal import Decimal
 
@@ -34,19 +33,11 @@ from seriatim.engine.settings import settings_of
 from seriatim.errors import ConfigError
 from seriatim.sequencer.settings import VenueSettings
 from seriatim.venue.funding import check_sizes
-from seriatim.venue.listing import read_listing
-from seriatim.venue.settings.declared import listing_values
 from seriatim.venue.settings.listing_plan import HeldListing, ListingOutcome
-from tests.root.page_reader import blocks, pages
+from tests.tools.listings import EXAMPLE, NO_USER_RATES, read
 
-EXAMPLE = next(blocks(pages()["operations/venue-file"].read_text().partition("## Assets and fees")[2])).text
 UNFUNDED = re.sub(r"(?m)^(base|quote|.*fee).*\n", "", EXAMPLE)
 NO_CAP = EXAMPLE.replace('fee-cap = "0.5%"', "")
-NO_USER_RATES = re.sub(r".*bp.*\n", "", EXAMPLE)
-
-
-def read(text: str) -> dict:
-    return listing_values(read_listing(tomllib.loads(text)))
 
 
 class ListedEngine:

@@ -3,8 +3,6 @@
 import os
 import resource
 import signal
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
@@ -21,11 +19,11 @@ from tests.bus.bus_help import (
     replayed,
     stamped,
 )
+from tests.small_disk import on_a_small_disk
 from tests.waiting import wait_for
 
 pytestmark = pytest.mark.system
 
-ROOT = Path(__file__).resolve().parents[3]
 
 SCENARIO = """
 import contextlib, json, sys
@@ -176,19 +174,6 @@ def test_too_little_disk_space_reports_the_space_needed_and_how_to_reduce_it(tmp
     requirement = f"a new journal in {tmp_path / 'journal'} needs 29 MiB, and {tmp_path} has 16 MiB free"
     assert requirement in result.stderr
     assert "--segment-mib 2 it needs 11 MiB" in result.stderr
-
-
-def on_a_small_disk(directory: Path, *arguments: str, size_mib: int = 16) -> subprocess.CompletedProcess[str]:
-    """Run Python with a private file system mounted at `directory`. May skip the test."""
-    if os.geteuid() != 0:
-        pytest.skip("mounting needs root")
-    mount = f'mount -t tmpfs -o size={size_mib}m tmpfs "$1" && shift && exec "$@"'
-    command = ["unshare", "-m", "sh", "-c", mount, "sh", str(directory), sys.executable, *arguments]
-    environment = {**os.environ, "PYTHONPATH": str(ROOT)}
-    result = subprocess.run(command, capture_output=True, text=True, check=False, env=environment)
-    if "unshare failed" in result.stderr or "mount:" in result.stderr:
-        pytest.skip(f"mounting is not permitted here: {result.stderr.strip()}")
-    return result
 
 
 ORPHANED_NODE = """

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.bus.faults.test_full_disk import on_a_small_disk
+from tests.small_disk import on_a_small_disk
 
 pytestmark = [pytest.mark.system, pytest.mark.skipif(os.geteuid() != 0, reason="mounting needs root")]
 

@@ -24,7 +24,7 @@ from tests.bus.bus_help import replayed, small_config, small_node
 from tests.clock_that_steps import needs_libfaketime, shifted
 from tests.cluster.cluster_help import new_cluster, trade, wait_executed
 from tests.command_line import output_of, run_process
-from tests.golden.test_golden import unpacked
+from tests.golden.journals import unpacked
 from tests.waiting import wait_for
 
 DAY_S = 86_400

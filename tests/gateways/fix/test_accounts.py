@@ -13,7 +13,7 @@ from seriatim.gateways.fix.accounts import account_number
 from seriatim.tools.commands.fix.account import command as account
 from tests.bus.bus_help import run_command
 from tests.bus.funded_market import funded_market
-from tests.engine.test_extensions import POOR, RICH
+from tests.engine.orders import POOR, RICH
 from tests.gateways.deployment import BUY, deployed, log_on, order, request
 from tests.waiting import TIMEOUT_S
 

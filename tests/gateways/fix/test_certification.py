@@ -16,7 +16,7 @@ from seriatim.schemas import RiskScope
 from tests.bus.bus_help import run_command
 from tests.gateways.deployment import BUY, TIME, log_on, order, request
 from tests.gateways.firms import SPECS, Firm, QuickFix, QuickFixGo, QuickFixJ
-from tests.gateways.fix.test_market_data import MarketDataVenue, market
+from tests.gateways.fix.market_data import MarketDataVenue, market
 from tests.gateways.quickfix_help import VERSIONS
 from tests.waiting import TIMEOUT_S, wait_for
 

@@ -15,7 +15,7 @@ from seriatim.gateways.fix.message import Message
 from tests.bus.funded_market import funded_market
 from tests.gateways.deployment import Deployment, deployed
 from tests.gateways.firms import Firm
-from tests.gateways.fix.test_quickfix import BUY, SELL, is_report, order, original_fields
+from tests.gateways.fix.firm_messages import BUY, SELL, is_report, order, original_fields
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = pytest.mark.system

@@ -2,35 +2,30 @@
 
 import shutil
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-import numpy as np
 import pytest
 
 from seriatim.client.history import SessionHistory
 from seriatim.config import ClientConfig
-from seriatim.engine import COMMAND, CommandKind, OrdType, Side, TimeInForce
 from seriatim.errors import FixLogonRefused
 from seriatim.gateways.fix import FixConfig, FixGateway, session_queries
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.fix.message import Message
 from seriatim.journal.maintenance.backup import backup
-from seriatim.journal.storage.bounds import journal_end, journal_start
+from seriatim.journal.storage.bounds import journal_start
 from seriatim.metrics._activity import Activity
-from seriatim.recorder.event_log import EventLog
-from seriatim.recorder.event_log.layout import segments
 from seriatim.tools.commands.journal.restore import restore
-from tests.bus.bus_help import run_command, send_all
+from tests.bus.bus_help import run_command
 from tests.gateways.deployment import BUY, SELL, TIME, Deployment, deployed, log_on, order, request
+from tests.gateways.truncated_history import TRUNCATING, age_history, await_recorded
 from tests.recorder.recorder_help import run_journal
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = pytest.mark.system
-
-TRUNCATING = ("--segment-mib", "1", "--keep", "0")
 
 
 @pytest.fixture(scope="module")
@@ -38,32 +33,6 @@ def deployment(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Deployment]
     """A venue whose recorder truncates its log as early as possible."""
     with deployed(tmp_path_factory.mktemp("history"), recorder_options=TRUNCATING) as deployment:
         yield deployment
-
-
-def await_recorded(deployment: Deployment) -> int:
-    """Wait until the event log has all commands so far, and return the last seq."""
-    seq = journal_end(deployment.node.journal)
-    with EventLog(deployment.node.folder / "log") as event_log:
-        wait_for(lambda: event_log.next_seq > seq)
-    return seq
-
-
-def age_history(deployment: Deployment) -> Callable[[], bool]:
-    """Send orders until all earlier events exceed the retention policy.
-
-    Return a predicate that is true once those events are deleted.
-    """
-    seq, folder = await_recorded(deployment), deployment.node.folder / "log"
-    orders = np.zeros(1_000, COMMAND)
-    orders["kind"], orders["ord_type"], orders["side"] = CommandKind.NEW_ORDER, OrdType.LIMIT, Side.BUY
-    orders["time_in_force"] = TimeInForce.IMMEDIATE_OR_CANCEL
-    for column in ("cl_ord_id", "instrument", "price", "quantity"):
-        orders[column] = 1
-    with deployment.node.client(timeout_s=TIMEOUT_S) as other:
-        while sum(first_seq > seq for first_seq in segments(folder)) < 2:
-            send_all(other, orders)
-            await_recorded(deployment)
-    return lambda: segments(folder)[0] > seq
 
 
 def leave_with_order(deployment: Deployment, name: str, price: str) -> FixClient:

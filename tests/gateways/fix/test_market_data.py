@@ -4,10 +4,11 @@ import itertools
 import ssl
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
+
+from tests.gateways.fix.market_data import MarketDataVenue, entries, market
 
 pytest.importorskip("quickfix")
 
@@ -16,16 +17,12 @@ from seriatim.errors import Disconnected, FixLogonRefused
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.fix.message import Message
 from seriatim.schemas import DefineInstrument
-from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.services import PublisherProcess
 from tests.bus.bus_help import SMALL_SEGMENTS
 from tests.gateways.deployment import (
     CENT,
     ONE,
     TIME,
-    Deployment,
-    LongTimeoutClient,
-    deployed,
     order,
     running_node,
     self_signed,
@@ -37,36 +34,6 @@ from tests.waiting import TIMEOUT_S, wait_for
 REQUEST = {262: "book", 263: 1, 264: 0, 265: 1}
 ENTRY_TYPE_GROUPS = [(267, {269: kind}) for kind in (0, 1, 2)]
 OAK = (146, {55: "OAK"})
-
-
-class MarketDataVenue:
-    """A deployment with a publisher and a market data port."""
-
-    def __init__(self, deployment: Deployment, publisher: PublisherProcess, port: int) -> None:
-        self.deployment, self.publisher, self.port = deployment, publisher, port
-
-    def client(self, sender: str = "DATA", **settings: object) -> FixClient:
-        return LongTimeoutClient("127.0.0.1", self.port, sender=sender, target="SERIATIM", **settings)
-
-    def await_listed(self, symbol: str) -> None:
-        """Wait until the gateway has received the instrument from its feed; an earlier request could be rejected."""
-        with self.client("PROBE") as probe:
-
-            def is_listed() -> bool:
-                probe.send("x", {320: "probe", 559: 0, 55: symbol})
-                return probe.receive().get(55) == symbol
-
-            wait_for(is_listed)
-
-
-@contextmanager
-def market(folder: Path, *options: str) -> Iterator[MarketDataVenue]:
-    port = free_port()
-    with (
-        deployed(folder, "--market-data", f"127.0.0.1:{port}", *options) as deployment,
-        deployment.publisher() as publisher,
-    ):
-        yield MarketDataVenue(deployment, publisher, port)
 
 
 @pytest.fixture(scope="module")
@@ -82,17 +49,6 @@ def request(name: str, kind: int = 1) -> list[tuple[int, object]]:
     """
     groups = [(267, 3), (269, 0), (269, 1), (269, 2), (146, 1), (55, "OAK")]
     return [(262, name), (263, kind), (264, 0), (265, 1), *groups]
-
-
-def entries(message: Message) -> list[dict[int, str]]:
-    """Return the entries of a snapshot or an incremental refresh."""
-    parsed: list[dict[int, str]] = []
-    for tag, value in message.fields:
-        if tag == (269 if message.kind == "W" else 279):
-            parsed.append({})
-        if parsed:
-            parsed[-1][tag] = value
-    return parsed
 
 
 def read_until_disconnected(client: FixClient) -> None:

@@ -19,7 +19,7 @@ from seriatim.client import administer  # noqa: E402
 from seriatim.engine import BustTrade, NewOrder, SetHalt, SetPhase, Side  # noqa: E402
 from seriatim.schemas import TradingPhase  # noqa: E402
 from tests.gateways.firms import SPECS  # noqa: E402
-from tests.gateways.fix.test_market_data import market  # noqa: E402
+from tests.gateways.fix.market_data import market  # noqa: E402
 from tests.waiting import TIMEOUT_S  # noqa: E402
 
 GO_SPECS = os.environ.get("SERIATIM_FIX_GO_SPECS", "")

@@ -57,3 +57,9 @@ def read_while_sending(client: socket.socket, data: bytes) -> bytes:
         client.sendall(data)
         chunks.append(client.recv(1_024))
     return b"".join(chunks)
+
+
+def is_closed(client: socket.socket) -> bool:
+    """Return True if the peer has closed the connection, without reading from it."""
+    state = client.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 1)[0]
+    return state in (7, 8)  # TCP_CLOSE, TCP_CLOSE_WAIT

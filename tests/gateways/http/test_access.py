@@ -12,7 +12,7 @@ from websockets.exceptions import ConnectionClosed
 from seriatim.gateways.http.errors import HttpError
 from seriatim.gateways.http.public import PublicRequests
 from seriatim.gateways.http.settings import PublicAccess
-from tests.gateways.http.test_trade_socket import PLACE, call, live_prices, trading
+from tests.gateways.http.web_sockets import PLACE, call, live_prices, trading
 from tests.gateways.http_venue import Response
 from tests.gateways.market_venue import MarketVenue, market, open_socket
 from tests.waiting import TIMEOUT_S, wait_for

@@ -24,17 +24,14 @@ from tests.gateways.http.raw_client import (
     read_while_sending,
     text_frame,
 )
-from tests.gateways.http.test_trade_socket import ORDER, live_prices
+from tests.gateways.http.web_sockets import BASKET, READY, live_prices
 from tests.gateways.http_venue import HttpClient, drops, http_venue
 from tests.gateways.market_venue import market
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = pytest.mark.system
 
-BASKET = text_frame(json.dumps([{"op": "place", "order": {**ORDER, "time_in_force": "ioc"}}] * 1_000))
-"""Its response has about 300 KB."""
 PINGS = Frame(Opcode.PING, bytes(125)).serialize(mask=True) * 1_000
-READY = b'{"ready":true}'
 PAGE = b"GET /page/index.html HTTP/1.1\r\nHost: venue\r\n"
 Gateway = tuple[Deployment, int, ssl.SSLContext | None]
 

@@ -30,9 +30,8 @@ from seriatim.engine import (
 from seriatim.gateways.fix.funds_warnings import INHERITED
 from seriatim.gateways.tenant_funds import STRANDED
 from tests.bus.bus_help import has_logged
+from tests.gateways.exchange import Exchange, configure, key, running_exchange, sessions
 from tests.gateways.market_venue import open_socket
-from tests.gateways.test_owner_changes import configure, sessions
-from tests.gateways.test_users import Exchange, key, running_exchange
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = pytest.mark.system

@@ -16,12 +16,11 @@ from seriatim.client import administer
 from seriatim.engine import AmendInstrument, BustTrade, Instrument
 from seriatim.gateways.http.session_loader import RESUMABLE_EVENTS
 from tests.bus.bus_help import run_command
-from tests.gateways.browser import CHROMIUM, Browser
+from tests.gateways.browser import CHROMIUM, Browser, log_in
 from tests.gateways.deployment import Deployment
-from tests.gateways.fix.test_history import TRUNCATING, age_history
-from tests.gateways.http.test_page import log_in
-from tests.gateways.http.test_stream import receive, stream
+from tests.gateways.http.web_sockets import receive, stream
 from tests.gateways.http_venue import KEYS, HttpClient, Response, http_venue
+from tests.gateways.truncated_history import TRUNCATING, age_history
 from tests.waiting import wait_for
 
 pytestmark = pytest.mark.system

@@ -14,22 +14,14 @@ from seriatim import Client, ClientConfig, administer
 from seriatim.client._commands import body_of
 from seriatim.engine import LOGIC_VERSION, AmendInstrument, DelistInstrument, Instrument, NewOrder, Side
 from tests.gateways.deployment import Deployment
-from tests.gateways.http.test_trade_socket import call, trading
-from tests.gateways.http_venue import HttpClient, Response, http_venue
+from tests.gateways.http.keyed_orders import A, B, C, live_quantities, post
+from tests.gateways.http.web_sockets import call, trading
+from tests.gateways.http_venue import HttpClient, http_venue
 
-A, B, C = ({"instrument": "OAK", "side": "buy", "quantity": lots, "price": "1.00"} for lots in (1, 2, 3))
 OFF_TICK = {**A, "price": "1.001"}
 DIFFERENT_REQUESTS = [[A, B, C], [A], A, [B, A], [A, C], [C, B], [OFF_TICK, B], [A, OFF_TICK]]
 """Requests that differ from [A, B]."""
 INSTRUMENT_IDS = count(100, 10)
-
-
-def post(web: HttpClient, body: Any, key: str) -> Response:
-    return web.request("POST", "/orders", body, headers={"Idempotency-Key": key})
-
-
-def live_quantities(web: HttpClient) -> list[str]:
-    return [order["quantity"] for order in web.request("GET", "/orders").body]
 
 
 @pytest.mark.system

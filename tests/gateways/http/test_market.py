@@ -34,6 +34,7 @@ from seriatim.schemas import Side
 from seriatim.venue.supervisor.helpers import free_port
 from tests.bus.bus_help import popen
 from tests.gateways.deployment import self_signed
+from tests.gateways.http.raw_client import is_closed
 from tests.gateways.http_venue import KEYS, HttpClient, drops, http_venue
 from tests.gateways.market_venue import InstrumentState, MarketVenue, Subscriber, market
 from tests.waiting import TIMEOUT_S, wait_for
@@ -316,12 +317,6 @@ def test_only_slow_consumers_and_half_open_connections_are_dropped(venue: Market
             assert not still_open or open_for_s < DROP_TIMEOUT_S + 2, still_open
     for why in ("no_key", "(silent|slow_consumer)"):
         wait_for(lambda why=why: drops(venue.deployment.gateway, "market", why))
-
-
-def is_closed(client: socket.socket) -> bool:
-    """Return True if the peer has closed the connection, without reading from it."""
-    state = client.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 1)[0]
-    return state in (7, 8)  # TCP_CLOSE, TCP_CLOSE_WAIT
 
 
 @pytest.mark.system

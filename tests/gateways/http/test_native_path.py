@@ -23,7 +23,7 @@ from seriatim.gateways.http.server import serve
 from seriatim.gateways.http.settings import read_config
 from seriatim.metrics.counters import counts
 from tests.gateways.deployment import Deployment
-from tests.gateways.http.test_trade_socket import ORDER, PLACE, call, live_prices, trading
+from tests.gateways.http.web_sockets import ORDER, PLACE, call, live_prices, trading
 from tests.gateways.http_venue import KEYS, HttpClient, http_venue
 from tests.waiting import TIMEOUT_S, wait_for
 

@@ -11,6 +11,7 @@ from urllib.request import urlopen
 
 import pytest
 
+from seriatim._common.ports import free_ports
 from seriatim.client import administer
 from seriatim.cluster.config import load_cluster
 from seriatim.engine import (
@@ -28,11 +29,11 @@ from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.http.page import PAGE_DIR
 from seriatim.gateways.http.schema import Interval
 from seriatim.venue.supervisor.helpers import freeze
-from tests.gateways.browser import CHROMIUM, Browser
+from tests.gateways.browser import CHROMIUM, Browser, log_in
 from tests.gateways.http_venue import KEYS, HttpClient, http_venue
 from tests.gateways.market_venue import MarketVenue, market
 from tests.gateways.page_scene import BITCOIN, SCREENS, coin_market, place, resize, run_operator_command, select
-from tests.tools.test_up import children, free_ports, up
+from tests.tools.up_process import children, up
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = pytest.mark.system
@@ -61,13 +62,6 @@ def venue(tmp_path_factory: pytest.TempPathFactory) -> Iterator[MarketVenue]:
     """A venue whose first instrument is OAK."""
     with market(tmp_path_factory.mktemp("venue")) as venue:
         yield venue
-
-
-def log_in(browser: Browser, port: int, key: str) -> None:
-    browser.open(f"http://127.0.0.1:{port}/")
-    browser.write("#key", key)
-    browser.press("Enter", 13, "\r")
-    browser.until("document.querySelector('#instrument').value")
 
 
 def enter(browser: Browser, price: str, quantity: str) -> None:

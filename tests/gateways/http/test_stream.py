@@ -1,30 +1,17 @@
 """The private WebSocket for a client's orders and executions."""
 
 import json
-from contextlib import AbstractContextManager, suppress
-from typing import Any
+from contextlib import suppress
 
 import pytest
 from websockets.exceptions import ConnectionClosed
-from websockets.sync.client import ClientConnection
 
 from seriatim.client import Client
 from seriatim.config import ClientConfig
 from tests.bus.bus_help import order as bus_order
 from tests.gateways.deployment import Deployment
+from tests.gateways.http.web_sockets import receive, stream
 from tests.gateways.http_venue import KEYS, HttpClient
-from tests.gateways.market_venue import open_socket
-from tests.waiting import TIMEOUT_S
-
-
-def stream(
-    web: HttpClient, query: str = "", who: str = "alice", buffer_bytes: int = 0
-) -> AbstractContextManager[ClientConnection]:
-    return open_socket(web.port, f"/stream{query}", who, buffer_bytes)
-
-
-def receive(client: ClientConnection) -> dict[str, Any]:
-    return json.loads(client.recv(timeout=TIMEOUT_S))
 
 
 def test_a_client_gets_a_snapshot_and_then_updates(web: HttpClient):

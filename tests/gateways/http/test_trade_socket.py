@@ -5,47 +5,24 @@ import os
 import signal
 import subprocess
 import sys
-from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
-from typing import Any
 
 import pytest
 from websockets.exceptions import ConnectionClosed
 from websockets.frames import Frame, Opcode
-from websockets.sync.client import ClientConnection, connect
+from websockets.sync.client import connect
 
 from seriatim.client import Client
 from seriatim.config import ClientConfig
 from seriatim.engine import CancelOrder, NewOrder, Side
 from tests.bus.bus_help import run_command
 from tests.gateways.deployment import Deployment
+from tests.gateways.http.web_sockets import ORDER, PLACE, call, live_prices, trading
 from tests.gateways.http_venue import KEYS, HttpClient, http_venue
 from tests.gateways.market_venue import open_socket
 from tests.waiting import TIMEOUT_S, wait_for
 
 BOT = Path(__file__).parents[3] / "examples" / "http_bot.py"
-ORDER = {"instrument": "OAK", "side": "buy", "quantity": 5, "price": "50.00"}
-PLACE = {"op": "place", "order": ORDER}
-
-
-@contextmanager
-def trading(web: HttpClient, grace_s: int | None = None, who: str = "alice") -> Iterator[ClientConnection]:
-    with open_socket(
-        web.port, "/trade" if grace_s is None else f"/trade?cancel_on_disconnect={grace_s}", who
-    ) as client:
-        assert json.loads(client.recv(TIMEOUT_S)) == {"ready": True}
-        yield client
-
-
-def call(client: ClientConnection, message: Any) -> Any:
-    client.send(message if isinstance(message, str) else json.dumps(message))
-    return json.loads(client.recv(TIMEOUT_S))
-
-
-def live_prices(web: HttpClient, who: str = "alice") -> list[str]:
-    response = wait_for(lambda: (each := web.request("GET", "/orders", who=who)).status == 200 and each)
-    return [order["price"] for order in response.body]
 
 
 def test_requests_that_arrive_with_the_key_and_the_close_are_executed(web: HttpClient):

@@ -15,6 +15,7 @@ from typing import Any
 import pytest
 
 from seriatim import Client, ClientConfig, administer
+from seriatim._common.ports import free_ports
 from seriatim.auth.keys import write_key
 from seriatim.engine import Deposit, EventKind, NewOrder, Side
 from seriatim.errors import CommandRejected, LogonRefused
@@ -24,8 +25,8 @@ from seriatim.schemas import RejectReason
 from seriatim.tools.commands.admin import transfers
 from tests.cluster.hosts import request
 from tests.command_line import error_of, output_of, run_main, run_process
-from tests.tools.test_up import children, free_ports, up
-from tests.tools.test_venue_file_funds import EXAMPLE
+from tests.tools.listings import EXAMPLE
+from tests.tools.up_process import children, up
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = pytest.mark.system

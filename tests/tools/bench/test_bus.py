@@ -14,7 +14,7 @@ from seriatim.tools.bench.bus.table import show
 from seriatim.tools.bench.peers import cluster
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.command_line import run_main
-from tests.tools.test_tables import assert_readable
+from tests.tools.readable_output import assert_readable
 
 
 def short_run(folder: Path, *options: str) -> dict:

@@ -16,7 +16,7 @@ from seriatim.tools.bench.peers import cluster, replicated
 from seriatim.tools.bench.peers.replicated import echo_cluster
 from seriatim.tools.output.labels import field_rows
 from tests.command_line import run_main
-from tests.tools.test_tables import COLUMNS, assert_readable
+from tests.tools.readable_output import COLUMNS, assert_readable
 
 pytestmark = pytest.mark.system
 

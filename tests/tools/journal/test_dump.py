@@ -3,8 +3,6 @@
 import json
 import random
 import re
-from collections import defaultdict
-from dataclasses import asdict
 from decimal import Decimal
 from pathlib import Path
 
@@ -16,57 +14,23 @@ from seriatim.engine import CancelOrder, Event, Instrument, NewOrder, Side
 from seriatim.engine.event_text import event_text
 from seriatim.journal import Block, JournalReader
 from seriatim.journal.format.layout import scan, segment_path
-from seriatim.recorder.follow.sources import ReplicaSource
 from seriatim.schemas.dynamic import bundled_ir
-from seriatim.schemas.plain import plain
 from seriatim.tools.commands.journal.decode import CommandDecoder
 from seriatim.tools.commands.journal.dump_lines import JsonLines
 from seriatim.tools.commands.journal.dump_source import intact
 from seriatim.tools.commands.journal.layouts import layout_of
 from tests.command_line import error_of, output_of, run_main
 from tests.dataset.scripted_day import OPERATOR, Script, trading_day
-from tests.golden.test_golden import KEY, NAMES, unpacked
+from tests.golden.journals import KEY, NAMES, unpacked
 from tests.journal.journal_chain import fill, open_writer, write_blocks
+from tests.tools.journal.dumps import dump, events_by_seq, lines_by_python
 
 SCHEMA = {"schema_ir": bundled_ir(), "schema_version": sbe.SCHEMA.version}
 TEXT_IDS = re.compile(r', "(orig_)?client_order_id": "[^"]*"')
 
 
-def dump(*arguments: object) -> list[str]:
-    return output_of("journal", "dump", *arguments).splitlines()
-
-
 def seqs(lines: str | list[str]) -> list[int]:
     return [json.loads(line)["seq"] for line in (lines.splitlines() if isinstance(lines, str) else lines)]
-
-
-def events_by_seq(folder: Path, key: bytes) -> dict[int, list[Event]]:
-    """The events as the recorder's replica and the event classes give them."""
-    source, events = ReplicaSource(folder, 1, key=key), defaultdict(list)
-    while (batch := source.poll()) is not None:
-        for each in batch.objects():
-            events[each.seq].append(each.event)
-    source.close()
-    return events
-
-
-def lines_by_python(folder: Path, events: dict[int, list[Event]]) -> list[str]:
-    decoder, lines = CommandDecoder(folder), []
-    with JournalReader(folder) as reader:
-        for block in reader:
-            for frame in block.frames():
-                stamp = {"seq": frame.seq, "time_ns": frame.time_ns, "epoch": frame.epoch}
-                body = decoder.command(bytes(frame.body))
-                lines.append(json.dumps({**stamp, "index": block.index, "term": block.term, "body": body}))
-                for event in events.get(frame.seq, ()):
-                    fields = {"seq": frame.seq, "event": type(event).__name__, **plain(asdict(event))}
-                    fields |= {
-                        name: f"{fee:f}"
-                        for name in ("fee", "contra_fee")
-                        if (fee := fields.pop(name, None)) is not None
-                    }
-                    lines.append(json.dumps(fields, default=str))
-    return lines
 
 
 @pytest.mark.system

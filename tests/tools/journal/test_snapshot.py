@@ -36,10 +36,10 @@ from seriatim.tools.commands.journal.snapshot import write_snapshot
 from seriatim.tools.commands.journal.state import journal_state
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, instrument
-from tests.bus.faults.test_full_disk import on_a_small_disk
 from tests.command_line import output_of
 from tests.files import flip
 from tests.journal.journal_chain import read_all
+from tests.small_disk import on_a_small_disk
 
 STATE_KEYS = ("seq", "outcome_hash", "state_hash", "header_hash", "live_orders", "sessions", "last_order_id")
 
