@@ -11,7 +11,8 @@ use crate::limits::{INSTRUMENTS_MAX, PRICE_BITS};
 pub use crate::venue::ladder_ids::{book_of, ladder_of, opposite, side_of};
 use std::hint::select_unpredictable;
 
-/// The FIFO queue of orders at one price on one side.
+/// The FIFO queue of orders at one price on one side. It is a linked list, because contiguous queues are about 15%
+/// slower on `seriatim bench engine`. Linking each level to its neighbours gains nothing either.
 #[derive(Clone, Debug)]
 #[repr(align(32))]
 pub struct Level {

@@ -1,4 +1,6 @@
-//! Lets an agent write to the disk on its own thread, which saves two hand-offs per commit.
+//! Lets an agent write to the disk on its own thread, which saves two hand-offs per commit. A write and
+//! flush on a second thread takes about a quarter longer, and io_uring is slower than the plain calls too. `O_DIRECT`
+//! is a tenth faster, but readers of the newest blocks and checkpoints would then fetch each block from the disk.
 //!
 //! While the agent is blocked, senders wake a *relief thread* instead, which runs the agent's duty cycles. So commands
 //! are still stamped in their order of arrival, and heartbeats continue if the disk hangs. If nothing arrives or falls
