@@ -3,6 +3,7 @@
 mod commit_notice;
 mod forks;
 pub(crate) mod health;
+mod invariants;
 mod log;
 mod lost_blocks;
 mod membership;
@@ -99,6 +100,10 @@ pub struct Consensus {
     participants: MemberSet,
     /// The commit index at the last ticks, oldest first.
     recent_commits: [u64; HEARTBEAT_TICKS],
+    /// The commit index at the last [`Consensus::check_commit`].
+    checked_commit: u64,
+    /// The commit index when Raft's entries were last stored. No block up to it may be replaced.
+    stored_commit: u64,
     commit_notice: CommitNotice,
     pacing: Pacing,
     /// Ticks for which this leader has committed nothing, although a peer could.
@@ -150,6 +155,7 @@ impl Consensus {
         (initial.term, initial.vote) =
             if wal.state.term >= last.term { (wal.state.term, wal.state.vote) } else { (last.term, 0) };
         initial.commit = wal.state.commit.clamp(checkpointed.index, last.index);
+        let commit = initial.commit;
         let persistence = Persistence::new(wal.ring, wal.state, &log, checkpointed.index, now.steady_ns);
         let logger = slog::Logger::root(slog::Discard, slog::o!());
         let raft = RawNode::new(&raft_config(&config, checkpointed.index), log, &logger);
@@ -162,6 +168,8 @@ impl Consensus {
             membership,
             participants: wal.state.participants,
             recent_commits: [u64::MAX; HEARTBEAT_TICKS],
+            checked_commit: commit,
+            stored_commit: commit,
             commit_notice: CommitNotice::default(),
             pacing: Pacing::default(),
             stuck_ticks: 0,

@@ -13,6 +13,7 @@ use crate::error::MemberError;
 use crate::hashes::StateHashes;
 use crate::ports::{Now, Peers, Storage};
 use announcements::Announcements;
+use engine::invariant;
 use journal::membership::MembershipVersion;
 use leader::Leader;
 use messages::member_role::MemberRole;
@@ -73,8 +74,8 @@ pub struct Member<A> {
     next_transfer_ns: i64,
     /// Steady time at which [`Member::stop`] was called.
     stop_ns: Option<i64>,
-    /// True while `Consensus::poll` runs, and so still true after it has panicked.
-    is_polling_raft: bool,
+    /// The last executed block at the end of the previous duty cycle.
+    checked_index: u64,
 }
 
 impl<A: ResponseStreams> Member<A> {
@@ -103,7 +104,7 @@ impl<A: ResponseStreams> Member<A> {
             upgrade_to: 0,
             next_transfer_ns: now.steady_ns,
             stop_ns: None,
-            is_polling_raft: false,
+            checked_index: 0,
         }
     }
 
@@ -114,9 +115,7 @@ impl<A: ResponseStreams> Member<A> {
         io: &mut Io<impl Ingress, impl Peers, impl Storage>,
         observer: &mut impl NodeObserver,
     ) -> Result<usize, MemberError> {
-        self.is_polling_raft = true;
         let mut work = self.consensus.poll(now, io.peers, io.storage)?;
-        self.is_polling_raft = false;
         if matches!(&self.role, Role::Leader(leader) if !self.consensus.leads(leader.term)) {
             self.demote(observer)?;
         }
@@ -139,8 +138,17 @@ impl<A: ResponseStreams> Member<A> {
             self.reopen_if_outdated();
             self.promote_learner();
         }
+        self.check_executed();
         self.consensus.compact(self.executed().index);
         Ok(work)
+    }
+
+    /// Checks that the executed state has not gone back, as a change of role could make it, nor passed the commit.
+    fn check_executed(&mut self) {
+        let (before, index, commit) = (self.checked_index, self.executed().index, self.consensus.commit());
+        invariant!(index >= before, "the executed state went back from block {before} to {index}");
+        invariant!(index <= commit, "block {index} was executed before it was committed");
+        self.checked_index = index;
     }
 
     fn follow(
@@ -250,10 +258,5 @@ impl<A: ResponseStreams> Member<A> {
             Role::Leader(leader) => leader.released,
             Role::Failed => LogPosition::default(),
         }
-    }
-
-    /// After a panic, returns true if it occurred in Raft rather than while executing a command.
-    pub fn is_polling_raft(&self) -> bool {
-        self.is_polling_raft
     }
 }

@@ -10,6 +10,7 @@ mod collections;
 mod engine;
 mod execute;
 pub mod funds;
+pub mod invariant;
 pub mod limits;
 mod live_orders;
 pub mod logic;

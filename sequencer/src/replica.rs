@@ -154,6 +154,8 @@ pub struct Replica {
     watched_through: u64,
     /// See [`Replica::listing_seq`]. Not replicated.
     listing_seq: u64,
+    /// Seq of the last frame whose execution has begun. Not replicated.
+    begun_seq: u64,
 }
 
 impl Replica {
@@ -245,6 +247,11 @@ impl Replica {
         self.position
     }
 
+    /// After a panic, returns the seq of the frame that was being executed, if any was.
+    pub fn unfinished_seq(&self) -> Option<u64> {
+        (self.begun_seq > self.position.seq).then_some(self.begun_seq)
+    }
+
     /// Returns the last block applied with [`Replica::apply_block`].
     pub fn log_position(&self) -> LogPosition {
         self.log
@@ -328,6 +335,7 @@ impl Replica {
         if frame.seq != self.position.seq + 1 || frame.time_ns < self.position.time_ns {
             return Err(BlockError::Frame);
         }
+        self.begun_seq = frame.seq;
         self.events.clear();
         self.engine.clear_postings();
         self.engine.set_time(frame.time_ns);

@@ -335,8 +335,11 @@ impl Sequencer {
         self.blocks.upcoming()
     }
 
-    /// Records that the journal has committed every block up to `index`.
+    /// Records that the journal has committed every block up to `index`. Until its first commit it may report 0.
     pub fn persisted(&mut self, index: u64) {
+        if index == 0 && !self.is_epoch_persisted() {
+            return;
+        }
         if let Some(seq) = self.blocks.persist(index) {
             self.positions.persisted = seq;
             self.stamp_access_changes();

@@ -3,6 +3,7 @@
 use simulator::run::run;
 use simulator::world::WorldConfig;
 use std::panic::catch_unwind;
+use std::sync::atomic::Ordering;
 
 fn main() {
     let arguments: Vec<u64> = std::env::args().skip(1).map(|word| word.parse().expect("a number")).collect();
@@ -20,8 +21,12 @@ fn main() {
             Err(_) => Some("a core panicked".into()),
         };
         if let Some(what) = broken {
-            return println!("{{\"seeds\": {}, \"what\": {what:?}}}", seed + 1);
+            engine::invariant::ARE_CHECKED.store(true, Ordering::Relaxed);
+            let panic = catch_unwind(|| run(config, steps).1).err().and_then(|it| it.downcast::<String>().ok());
+            let invariant = panic.and_then(|text| Some(format!("{:?}", text.strip_prefix("invariant violated: ")?)));
+            let invariant = invariant.as_deref().unwrap_or("null");
+            return println!("{{\"seeds\": {}, \"what\": {what:?}, \"invariant\": {invariant}}}", seed + 1);
         }
     }
-    println!("{{\"seeds\": null, \"what\": \"\"}}");
+    println!("{{\"seeds\": null, \"what\": \"\", \"invariant\": null}}");
 }

@@ -1,7 +1,7 @@
 """Mutation testing of the simulator: injects known bugs into the cores and checks that each is detected.
 
 The sources are not modified. A copy gets all mutants of `simulator/mutants` and is built once; a run-time switch
-activates one of them.
+activates one of them. Another switch disables the cores' own invariants, which would hide a gap in the checkers.
 """
 
 import json
@@ -36,12 +36,19 @@ pub(crate) fn planted(number: u32) -> bool {
     PLANTED.load(std::sync::atomic::Ordering::Relaxed) == number
 }
 """
+INVARIANTS_FILE = "engine/src/invariant.rs"
+INVARIANT_TEST = "if !$condition"
+INVARIANTS_SWITCH = """
+/// Enables the invariants.
+pub static ARE_CHECKED: std::sync::atomic::AtomicBool = std::sync::atomic::AtomicBool::new(false);
+"""
 BUILD_TIMEOUT_S = 1_800
 HUNT_TIMEOUT_S = 600
 
 
 def run_mutants(seeds: int, steps: int | None = None, nodes: int | None = None) -> list[dict[str, Any]]:
-    """Run each mutant. Returns its name, the seeds needed to detect it (None if undetected) and the violation.
+    """Run each mutant. Returns its name, the seeds needed to detect it (None if undetected) and the violation, and
+    the invariant that stops the cores in that seed when it is enabled, or None.
 
     `nodes` selects the mutants of a single node or those of a cluster; by default both run, the latter on three
     members. Raises ConfigError if the sources or cargo are missing, or if a mutant no longer matches the source.
@@ -75,6 +82,9 @@ def build() -> Path:
     for crate in MUTATED_CRATES:
         library = copy / crate / "src" / "lib.rs"
         library.write_text(library.read_text() + SWITCH)
+    invariants = copy / INVARIANTS_FILE
+    switched = f"{INVARIANT_TEST} && $crate::invariant::ARE_CHECKED.load(std::sync::atomic::Ordering::Relaxed)"
+    invariants.write_text(invariants.read_text().replace(INVARIANT_TEST, switched) + INVARIANTS_SWITCH)
     for number, mutant in enumerate(ALL_MUTANTS, 1):
         plant(copy, number, mutant)
     bin_dir = copy / "simulator" / "src" / "bin"

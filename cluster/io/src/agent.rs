@@ -189,20 +189,9 @@ impl Agent {
                 })
             }));
             let written = thread.join().map_err(|panic| Error::new(Code::Panic, panic_text(&*panic)))?;
-            let ended = ended.map_err(|panic| self.panic_error(&*panic))??;
+            let ended = ended.map_err(|panic| Error::of_panic(self.member.replica(), &*panic))??;
             written.map(|()| ended).map_err(wal_error)
         })
-    }
-
-    /// Attributes a panic to the command that was being executed, unless it occurred in Raft.
-    fn panic_error(&self, panic: &(dyn std::any::Any + Send)) -> Error {
-        match self.member.replica().filter(|_| !self.member.is_polling_raft()) {
-            Some(replica) => Error::poison(replica.position().seq + 1, panic),
-            None => {
-                let cause = panic_text(panic);
-                Error::new(Code::Panic, format!("replication failed: {cause}. Report it, and restart this member"))
-            }
-        }
     }
 
     fn duty_cycle(&mut self, now: Now, storage: &mut Disk, control: &Control) -> Result<usize, Exit> {

@@ -57,6 +57,8 @@ impl Consensus {
             && (append.term, append.from) == (self.term(), self.leader())
             && (append.term, append.index) == self.commit_notice.acknowledged
             && append.commit == append.index;
-        is_notice && self.raft.raft.raft_log.maybe_commit(append.commit, append.term)
+        let has_committed = is_notice && self.raft.raft.raft_log.maybe_commit(append.commit, append.term);
+        self.check_commit();
+        has_committed
     }
 }

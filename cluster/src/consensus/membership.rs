@@ -82,6 +82,7 @@ impl Consensus {
             let change = ConfChange { node_id, change_type, ..ConfChange::default() };
             self.raft.apply_conf_change(&change).expect("a valid membership has a voter");
         }
+        self.check_commit();
         self.participants = self.participants.iter().filter(|id| self.is_remembered(*id)).collect();
     }
 }

@@ -3,6 +3,7 @@
 
 use super::log::BlockLog;
 use crate::ports::Storage;
+use engine::invariant;
 use journal::record::HardState;
 use journal::ring::{PUBLISHED_BLOCKS_MAX, Record, Ring};
 use raft::eraftpb::Message;
@@ -151,6 +152,9 @@ impl Persistence {
         has_changes: bool,
         now_ns: i64,
     ) {
+        let HardState { term, vote, .. } = self.written_state;
+        invariant!(state.term >= term, "the term went back from {term} to {}", state.term);
+        invariant!(state.term > term || vote == 0 || state.vote == vote, "the vote of term {term} was changed");
         let record = &mut self.record;
         self.ring.checkpointed(self.checkpointed);
         let is_appended = self.ring.append(state, self.written_index + 1, log.after(self.written_index), record);

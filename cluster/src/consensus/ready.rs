@@ -5,6 +5,7 @@ use super::{COMMIT_RECORD_TICKS, Consensus};
 use crate::error::MemberError;
 use crate::ports::{Lane, Peers, Storage};
 use crate::wire;
+use engine::invariant;
 use raft::SnapshotStatus;
 use raft::eraftpb::{Entry, Message, MessageType};
 use sequencer::log::end::index_and_term;
@@ -31,6 +32,8 @@ impl Consensus {
             }
         }
         self.offered.clear();
+        self.check_commit();
+        self.stored_commit = self.commit();
         Ok(work + self.persistence.publish(self.commit(), self.raft.store(), storage))
     }
 
@@ -61,6 +64,7 @@ impl Consensus {
 
     /// Puts an entry's block into the log, replacing the blocks from its index on.
     fn store(&mut self, entry: &Entry) -> Result<(), MemberError> {
+        invariant!(entry.index > self.stored_commit, "committed block {} was replaced", entry.index);
         let log = self.raft.mut_store();
         log.truncate(entry.index - 1);
         self.persistence.truncated(entry.index - 1);
@@ -76,11 +80,13 @@ impl Consensus {
     pub(super) fn release_durable(&mut self, peers: &mut impl Peers) {
         while let Some(batch) = self.persistence.pop_durable() {
             self.raft.on_persist_ready(batch.number);
+            self.check_commit();
             batch.messages.iter().for_each(|message| self.send(message, peers));
         }
     }
 
     pub(super) fn send(&mut self, message: &Message, peers: &mut impl Peers) {
+        self.check_promise(message);
         let block = match message.entries.first() {
             None => &[],
             Some(entry) => match self.raft.store().get(entry.index) {

@@ -132,6 +132,7 @@ impl Consensus {
         }
         // Raft refuses only a response whose sender has been removed since.
         self.raft.step(message).ok();
+        self.check_commit();
         self.confirm_membership();
         Ok(())
     }

@@ -101,14 +101,14 @@ impl<A: ResponseStreams> Member<A> {
         io: &mut Io<impl Ingress, impl Peers, impl Storage>,
         observer: &mut impl NodeObserver,
     ) -> Result<usize, MemberError> {
-        let Self { role: Role::Leader(leader), consensus, codec, hashes, is_polling_raft, .. } = self else {
+        let Self { role: Role::Leader(leader), consensus, codec, hashes, .. } = self else {
             return Ok(0);
         };
         let committed = consensus.end_at(consensus.commit()).expect("the last committed block is in memory");
         leader.released = committed.position();
         let now_ns = consensus.clock.at(now.steady_ns);
         let (peers, storage, released) = (&mut *io.peers, &mut *io.storage, committed.index);
-        let mut journal = ReplicatedJournal { consensus, codec, peers, storage, released, is_polling_raft };
+        let mut journal = ReplicatedJournal { consensus, codec, peers, storage, released };
         Ok(leader.node.duty_cycle(now_ns, io.ingress, &mut journal, &mut HashingObserver { hashes, observer })?)
     }
 
@@ -149,7 +149,6 @@ struct ReplicatedJournal<'a, P, S> {
     peers: &'a mut P,
     storage: &'a mut S,
     released: u64,
-    is_polling_raft: &'a mut bool,
 }
 
 impl<P: Peers, S: Storage> Journal for ReplicatedJournal<'_, P, S> {
@@ -164,9 +163,7 @@ impl<P: Peers, S: Storage> Journal for ReplicatedJournal<'_, P, S> {
     }
 
     fn write(&mut self, _index: u64, block: &[u8]) {
-        *self.is_polling_raft = true;
         self.consensus.propose(self.codec.pack(block), self.peers, self.storage);
-        *self.is_polling_raft = false;
     }
 
     #[inline]

@@ -124,7 +124,7 @@ impl Engine {
             let sum = &mut sums[asset.number as usize];
             *sum = sum.checked_add(total).ok_or_else(|| reader.invalid("balance out of range"))?;
             let wallet = existing.unwrap_or_else(|| funds.open_wallet(&id));
-            funds.wallets.add_totals([(wallet, total)]);
+            funds.wallets.load_total(wallet, total);
             holds.resize(holds.len().max(wallet as usize + 1), 0);
             holds[wallet as usize] = held;
             count += 1;

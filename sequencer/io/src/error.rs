@@ -79,6 +79,17 @@ impl Error {
         Self { code: Code::Poison, message, seq }
     }
 
+    /// Creates the error for a panic in the duty cycle of a node or a member. Only a command that was being executed is
+    /// blamed, since skipping helps with nothing else.
+    pub fn of_panic(replica: Option<&Replica>, panic: &(dyn std::any::Any + Send)) -> Self {
+        match replica.and_then(Replica::unfinished_seq) {
+            Some(seq) => Self::poison(seq, panic),
+            None => {
+                Self::new(Code::Panic, format!("internal error: {}. Report it, and start again", panic_text(panic)))
+            }
+        }
+    }
+
     /// Creates the error for a block that `replica` cannot apply.
     pub fn bad_block(replica: &Replica, error: BlockError) -> Self {
         let (index, seq) = (replica.log_position().index + 1, replica.position().seq + 1);

@@ -5,6 +5,7 @@ use crate::limits::{BLOCK_HEADER_BYTES, BLOCKS_IN_FLIGHT_MAX};
 use crate::log::block::{Block, Stamp};
 use crate::log::frame::{COMMAND_HEADER_BYTES, SEQUENCED_HEADER_BYTES, aligned};
 use crate::replica::LogPosition;
+use engine::invariant;
 
 type Ring = [Block; BLOCKS_IN_FLIGHT_MAX as usize];
 
@@ -135,12 +136,15 @@ impl BlockRing {
         self.in_flight() < BLOCKS_IN_FLIGHT_MAX
     }
 
-    /// Marks all blocks up to `index` as committed. Returns the seq of that block's last frame, or `None` if `index` is
-    /// not new or was not handed out.
+    /// Marks all blocks up to `index` as committed. Returns the seq of that block's last frame, or `None` if that block
+    /// was committed already.
     pub fn persist(&mut self, index: u64) -> Option<u64> {
-        if index <= self.persisted || index > self.submitted {
+        let Self { persisted, submitted, .. } = *self;
+        if index == persisted {
             return None;
         }
+        invariant!(index > persisted, "the journal went back from block {persisted} to {index}");
+        invariant!(index <= submitted, "the journal reported block {index} before it was given that block");
         self.persisted = index;
         Some(self.last_seqs[slot(index)])
     }
@@ -153,6 +157,13 @@ impl BlockRing {
             *cursor = FramePosition { block: cursor.block + 1, offset: BLOCK_HEADER_BYTES };
         }
         &self.ring[slot(cursor.block)].bytes()[cursor.offset..]
+    }
+
+    /// Returns true if the next frame to execute is in a committed block.
+    #[inline]
+    pub fn is_next_frame_persisted(&mut self) -> bool {
+        self.unexecuted();
+        self.executing.block <= self.persisted
     }
 
     /// Marks `bytes` of frames as executed.

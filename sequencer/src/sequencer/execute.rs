@@ -9,6 +9,8 @@ use crate::log::publish::Publish;
 use crate::replica::prefetcher::FramePrefetcher;
 use crate::replica::{Applied, Replica};
 use engine::event::{Administered, Event};
+use engine::invariant;
+use messages::durability::Durability;
 use messages::publish_codec;
 use prefetch::{lines_ahead, prefetch};
 
@@ -27,7 +29,11 @@ impl Sequencer {
     /// Executes at least one frame, and continues up to seq `last` or the end of the block.
     #[inline(never)]
     fn execute_in_block(&mut self, last: u64, egress: &mut impl FrameSink) -> Result<(), BlockError> {
+        // This goes by blocks, and so does not rely on the seqs from which `release` decides.
+        let may_run_ahead = self.config.durability == Durability::Relaxed && self.is_epoch_persisted();
         let Self { blocks, replica, intake, positions, .. } = self;
+        let seq = positions.executed + 1;
+        invariant!(may_run_ahead || blocks.is_next_frame_persisted(), "seq {seq} was released before it was durable");
         let frames = blocks.unexecuted();
         let mut prefetcher = FramePrefetcher::new(frames, &mut replica.engine, &replica.sessions);
         let (mut rest, mut sender) = (frames, 0);

@@ -3,6 +3,8 @@
 use crate::harness::{SECOND_NS, TestSequencer, command, new_order};
 use messages::durability::Durability::{Fsync, Relaxed};
 use sequencer::limits::{RELAXED_COMMIT_DELAY_NS, TIME_JUMP_NS_MAX};
+use sequencer::replica::Replica;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 
 #[test]
 fn with_fsync_nothing_is_executed_before_its_block_is_committed() {
@@ -94,4 +96,35 @@ fn a_restart_opens_a_new_epoch_without_moving_time_backwards() {
     node.settle();
     let position = node.sequencer.replica().position();
     assert_eq!((position.epoch, position.time_ns), (2, node.now_ns + 50 * SECOND_NS));
+}
+
+#[test]
+#[should_panic(expected = "the journal went back from block 2 to 1")]
+fn a_journal_that_goes_back_stops_the_sequencer() {
+    let mut node = TestSequencer::new(Fsync);
+    node.commit();
+    node.log_on();
+    node.commit();
+    node.sequencer.persisted(1);
+}
+
+#[test]
+#[should_panic(expected = "reported block 1 before it was given that block")]
+fn a_commit_of_a_block_that_was_never_written_stops_the_sequencer() {
+    TestSequencer::new(Fsync).sequencer.persisted(1);
+}
+
+#[test]
+fn only_a_panic_within_a_command_leaves_its_seq_unfinished() {
+    let mut node = TestSequencer::new(Fsync);
+    let logon = node.log_on();
+    node.send(&command(logon, 1, &new_order(1)));
+    node.settle();
+    assert_eq!(node.sequencer.replica().unfinished_seq(), None);
+
+    let mut replica = Replica::default();
+    replica.set_probe(|_| panic!("a fault in the engine"));
+    let replay = || node.log.iter().all(|block| replica.apply_block(block, |_, _, _| {}).is_ok());
+    assert!(catch_unwind(AssertUnwindSafe(replay)).is_err());
+    assert_eq!(replica.unfinished_seq(), Some(3), "epoch, logon, order");
 }

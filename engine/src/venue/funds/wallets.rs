@@ -1,9 +1,11 @@
-//! The wallets. Every change of a balance goes through this file, which keeps the digest and the postings.
+//! The wallets. Every change of a balance goes through this file, which keeps the digest and the postings, and
+//! asserts that money is conserved.
 
 use super::AssetEntry;
 use super::records::{Balance, DecidedTransfer, FEES_OWNER, Posting, PostingKind};
 use crate::collections::heap::{Heap, NOT_IN_HEAP};
 use crate::collections::registry::{Key, Registry};
+use crate::invariant;
 use crate::limits::ASSETS_MAX;
 use crate::protocol::command::{FeeRates, WalletId};
 use crate::protocol::fees::Amount;
@@ -48,6 +50,7 @@ pub(crate) struct Wallet {
 }
 
 const _: () = assert!(size_of::<Wallet>() == 64, "a wallet is one cache line");
+const _: () = assert!(ASSETS_MAX <= u16::MAX as usize, "an asset's number fits into `Wallets::assets`");
 
 impl Wallet {
     #[inline(always)]
@@ -75,8 +78,6 @@ impl Key for WalletKey {
 #[derive(Debug)]
 struct Details {
     id: WalletId,
-    /// The asset's number.
-    asset: u32,
     decimals: u8,
     /// Its position among the unused wallets.
     position: u32,
@@ -123,6 +124,8 @@ impl Changes {
 pub(crate) struct Wallets {
     wallets: Vec<Wallet>,
     details: Vec<Details>,
+    /// The number of each wallet's asset. Every trade reads it, and a `Wallet` has no byte to spare.
+    assets: Vec<u16>,
     by_id: BTreeMap<WalletId, u32>,
     by_key: Registry<WalletKey>,
     /// The wallets without a total or a pin. It has capacity for all, so that an order never allocates.
@@ -218,12 +221,14 @@ impl Wallets {
         let key = WalletKey { owner, account: id.account, asset: asset.number };
         let weight = hash::chain_blocks(hash::SEED, &id.blocks()) | 1;
         let entry = Wallet { total: 0, held: 0, weight, owner, pins: 0, cached_rates: CachedRates::default() };
-        let details = Details { id: *id, asset: key.asset, decimals: asset.definition.decimals, position: NOT_IN_HEAP };
+        let details = Details { id: *id, decimals: asset.definition.decimals, position: NOT_IN_HEAP };
         let wallet = if replaces {
             let (closed, wallet) = self.unused.first().expect("the caller has checked the capacity");
             self.pin(wallet); // takes it out of the heap
-            let Wallet { owner, .. } = std::mem::replace(&mut self.wallets[wallet as usize], entry);
-            let Details { asset, .. } = std::mem::replace(&mut self.details[wallet as usize], details);
+            let Wallet { owner, total, held, .. } = std::mem::replace(&mut self.wallets[wallet as usize], entry);
+            invariant!(total == 0 && held == 0, "a wallet with funds was closed");
+            self.details[wallet as usize] = details;
+            let asset = std::mem::replace(&mut self.assets[wallet as usize], key.asset as u16).into();
             self.by_key.replace(WalletKey { owner, account: closed.account, asset }, key);
             self.by_id.remove(&closed);
             self.deficits.remove(&(owner, wallet));
@@ -231,6 +236,7 @@ impl Wallets {
         } else {
             self.wallets.push(entry);
             self.details.push(details);
+            self.assets.push(key.asset as u16);
             self.unused.reserve(self.wallets.len());
             self.by_key.add(key)
         };
@@ -287,15 +293,37 @@ impl Wallets {
     pub fn add_held(&mut self, wallet: u32, units: i128) {
         let entry = &mut self.wallets[wallet as usize];
         entry.held = entry.held.wrapping_add(units);
+        invariant!(entry.held >= 0, "more funds were released than were held");
         self.weighted_holds = self.weighted_holds.wrapping_add(entry.weight.wrapping_mul(units as u64));
         if let Some(changes) = &mut self.changes {
             changes.note_hold(wallet, units);
         }
     }
 
-    /// Adds units to the totals of wallets, without postings.
+    /// Moves units between wallets of one asset, without postings. The changes must sum to zero.
     #[inline(always)]
     pub fn add_totals<const N: usize>(&mut self, changes: [(u32, i128); N]) {
+        self.check_conserved(changes);
+        self.add_unbalanced(changes);
+    }
+
+    /// Sets the total of a new wallet from a snapshot. The caller checks that each asset sums to zero.
+    pub fn load_total(&mut self, wallet: u32, units: i128) {
+        self.add_unbalanced([(wallet, units)]);
+    }
+
+    #[inline(always)]
+    fn check_conserved<const N: usize>(&self, changes: [(u32, i128); N]) {
+        let (asset, mut sum) = (self.assets[changes[0].0 as usize], 0_i128);
+        for &(wallet, units) in &changes {
+            invariant!(self.assets[wallet as usize] == asset, "funds were moved from one asset to another");
+            sum = sum.wrapping_add(units);
+        }
+        invariant!(sum == 0, "the changes of a payment do not sum to zero");
+    }
+
+    #[inline(always)]
+    fn add_unbalanced<const N: usize>(&mut self, changes: [(u32, i128); N]) {
         let (wallets, mut weighted) = (&mut self.wallets[..], self.weighted_totals);
         let mut touches_zero = false;
         for &(wallet, units) in &changes {
@@ -314,8 +342,10 @@ impl Wallets {
     pub fn pay(&mut self, Payment { kind, from, to, units }: Payment, trade: Option<(u64, u32)>) {
         let (payer, payee) = if units < 0 { (to, from) } else { (from, to) };
         let (trade_id, instrument) = trade.unzip();
-        for (number, units) in [(payer, -units.abs()), (payee, units.abs())] {
-            self.add_totals([(number, units)]);
+        let legs = [(payer, -units.abs()), (payee, units.abs())];
+        self.check_conserved(legs);
+        for (number, units) in legs {
+            self.add_unbalanced([(number, units)]);
             if let Some(changes) = self.changes.as_mut().filter(|_| units != 0) {
                 let Details { id: wallet, decimals, .. } = self.details[number as usize];
                 let [amount, total] =
@@ -355,5 +385,47 @@ impl std::ops::Index<u32> for Wallets {
     #[inline(always)]
     fn index(&self, wallet: u32) -> &Wallet {
         &self.wallets[wallet as usize]
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::protocol::command::Asset;
+
+    /// Wallets 0 and 1 have one asset, and wallet 2 another.
+    fn wallets() -> Wallets {
+        let mut wallets = Wallets::default();
+        for (account, number) in [(0, 0), (1, 0), (0, 1)] {
+            let asset = AssetEntry { definition: Asset { name: [b'A' + number as u8; 16], decimals: 2 }, number };
+            let owner = wallets.intern_owner(&OPERATOR);
+            wallets.open(&WalletId { owner: OPERATOR, account, asset: asset.definition.name }, owner, &asset, false);
+        }
+        wallets
+    }
+
+    #[test]
+    #[should_panic(expected = "do not sum to zero")]
+    fn money_cannot_be_created() {
+        wallets().add_totals([(0, -5), (1, 6)]);
+    }
+
+    #[test]
+    #[should_panic(expected = "from one asset to another")]
+    fn a_trade_cannot_pay_into_a_wallet_of_another_asset() {
+        wallets().add_totals([(0, -5), (1, 4), (2, 1)]);
+    }
+
+    #[test]
+    #[should_panic(expected = "from one asset to another")]
+    fn a_transfer_cannot_pay_into_a_wallet_of_another_asset() {
+        wallets().pay(Payment { kind: PostingKind::Transfer, from: 0, to: 2, units: 5 }, None);
+    }
+
+    #[test]
+    #[should_panic(expected = "released than were held")]
+    fn a_hold_cannot_be_released_twice() {
+        let mut wallets = wallets();
+        [5, -5, -5].into_iter().for_each(|units| wallets.add_held(0, units));
     }
 }

@@ -106,18 +106,19 @@ impl Agent {
         }
     }
 
-    /// Runs until asked to stop, pinned to `core`. A panic is attributed to the command that was being executed.
+    /// Runs until asked to stop, pinned to `core`.
     pub fn run(&mut self, handoff: &JournalHandoff, core: Option<usize>) -> Result<(), Error> {
         let duty = NodeDuty { agent: self, handoff };
         let outcome = catch_unwind(AssertUnwindSafe(|| with_relief(duty, &handoff.agent, core, run_until_stopped)));
         if outcome.is_err() {
-            self.persist_remaining(handoff);
+            // It panics again if the first panic concerned the journal.
+            catch_unwind(AssertUnwindSafe(|| self.persist_remaining(handoff))).ok();
         }
         handoff.end();
         self.statistics.end_cycle(self.clock.now_ns());
         self.publish(handoff);
         self.counters.publish_details(&self.node, &self.commits, &self.statistics);
-        outcome.unwrap_or_else(|panic| Err(Error::poison(self.node.sequencer.positions().executed + 1, &*panic)))
+        outcome.unwrap_or_else(|panic| Err(Error::of_panic(Some(self.node.sequencer.replica()), &*panic)))
     }
 
     /// Journals the stamped frames after a panic, without executing any. In `relaxed` mode the poison command may not
