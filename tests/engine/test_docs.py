@@ -21,9 +21,9 @@ MATCHING_PAGE = (ROOT / "docs/concepts/matching.md").read_text()
 LIMITS_PAGE = (ROOT / "docs/reference/engine-limits.md").read_text()
 SOURCE_TREE_PAGE = (ROOT / "docs/internals/source-tree.md").read_text()
 CONTRIBUTING_PAGE = (ROOT / "docs/internals/contributing.md").read_text()
-MENTIONED_FILES = sorted(
-    set(re.findall(r"`([\w/]+\.(?:rs|py))`", MATCHING_PAGE + LIMITS_PAGE + SOURCE_TREE_PAGE + CONTRIBUTING_PAGE))
-)
+EXTENDING_PAGE = (ROOT / "docs/internals/extending.md").read_text()
+PAGES = MATCHING_PAGE + LIMITS_PAGE + SOURCE_TREE_PAGE + CONTRIBUTING_PAGE + EXTENDING_PAGE
+MENTIONED_FILES = sorted(set(re.findall(r"`([\w/]+\.(?:rs|pyi?|java))`", PAGES)))
 
 
 def test_every_file_that_the_manual_names_exists():
