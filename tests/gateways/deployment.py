@@ -1,28 +1,24 @@
-"""A node, a recorder and a gateway for tests."""
+"""A venue as seen through one of its gateways, and helpers for FIX clients."""
 
 import json
 import subprocess
 import time
-from collections.abc import Iterator, Sequence
-from contextlib import ExitStack, contextmanager
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
-from unittest.mock import patch
 
 from click.testing import CliRunner
 
-from seriatim._common.limits import CLIENT_LIVENESS_NS
-from seriatim.client import administer
 from seriatim.errors import Disconnected
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.fix.message import Message
-from seriatim.schemas import Decimal, DefineInstrument
+from seriatim.schemas import Decimal
 from seriatim.tools.main import cli
-from seriatim.tools.testing import NodeProcess, node_process
-from seriatim.tools.testing.node_process import OPTIONS
-from seriatim.venue.supervisor.process import SupervisedProcess
-from seriatim.venue.supervisor.services import SMALL_LOG, GatewayProcess, PublisherProcess
-from seriatim.venue.supervisor.venue import SupervisedVenue
+from seriatim.tools.testing.node_process import LIVENESS_S
+from seriatim.venue.supervisor.services import SMALL_LOG, GatewayProcess
+from tests.bus.bus_help import instrument
+from tests.venue import Venue
 from tests.waiting import TIMEOUT_S, wait_for
 
 CENT, ONE = Decimal(mantissa=1, exponent=-2), Decimal(mantissa=1, exponent=0)
@@ -52,22 +48,17 @@ class LongTimeoutClient(FixClient):
 
 
 class Deployment:
-    """A running node, recorder and gateway."""
+    """A running venue, and the one of its gateways that a test talks to."""
 
-    def __init__(self, node: NodeProcess, gateway: GatewayProcess, recorder: SupervisedProcess) -> None:
-        self.node, self.gateway, self.recorder = node, gateway, recorder
-        assert node.venue is not None
-        self.aeron_dir = node.venue.aeron_dir
+    def __init__(self, venue: Venue, gateway: GatewayProcess) -> None:
+        self.venue, self.gateway, self.node, self.recorder = venue, gateway, venue.node, venue.recorder
+        self.folder, self.aeron_dir, self.operator = venue.folder, venue.aeron_dir, venue.client
 
     @contextmanager
     def another_gateway(self, *options: str, protocol: str = "fix") -> Iterator["Deployment"]:
         """Start another gateway, and yield the venue as seen through it."""
         with GatewayProcess(self.aeron_dir, *options, protocol=protocol) as gateway:
-            yield Deployment(self.node, gateway, self.recorder)
-
-    def publisher(self) -> PublisherProcess:
-        """Return a market data publisher, not yet started."""
-        return PublisherProcess(self.node.journal, self.node.folder / "public", self.aeron_dir)
+            yield Deployment(self.venue, gateway)
 
     def crash_gateway(self) -> None:
         """Kill the gateway and start it again."""
@@ -91,8 +82,7 @@ class Deployment:
         return LongTimeoutClient("127.0.0.1", self.gateway.port, sender=sender, target="SERIATIM", **settings)
 
     def define(self, number: int, symbol: str) -> None:
-        with self.node.client(timeout_s=TIMEOUT_S) as operator:
-            administer(operator, DefineInstrument(instrument=number, symbol=symbol, tick_size=CENT, lot_size=ONE))
+        self.venue.administer(instrument(number, symbol))
 
     def buy(self, price: str) -> None:
         """Buy one lot as the firm BUYER, and log out to confirm receipt of the reports."""
@@ -104,36 +94,19 @@ class Deployment:
 
 
 @contextmanager
-def running_node(folder: Path, *options: str) -> Iterator[NodeProcess]:
-    """Run a node with the liveness timeout of a real venue. The test kit's timeout is too short for a stall."""
-    with ExitStack() as stack:
-        with patch.object(node_process, "LIVENESS_S", CLIENT_LIVENESS_NS / 1e9):
-            node = stack.enter_context(NodeProcess(folder, options=options))
-        yield node
-
-
-@contextmanager
 def deployed(
-    folder: Path,
-    *options: str,
-    logic_version: int | None = None,
-    protocol: str = "fix",
-    recorder_options: Sequence[str] = (),
+    folder: Path, *options: str, logic_version: int | None = None, protocol: str = "fix", **parts: Any
 ) -> Iterator[Deployment]:
-    """Start a venue with the instrument OAK. `options` are passed to the gateway, by default a FIX gateway."""
+    """Start a venue with a recorder and a gateway, which gets `options`. `parts` are other arguments of `Venue`."""
     pinned = () if logic_version is None else ("--logic-version", str(logic_version))
-    is_fix, node_options = protocol == "fix", (*OPTIONS, *pinned)
-    with running_node(folder, *node_options) if is_fix else NodeProcess(folder, options=node_options) as node:
-        assert node.venue is not None
-        with SupervisedVenue(folder, node.venue.aeron_dir) as services:
-            [recorder] = services.add_recorders(*SMALL_LOG, *recorder_options)
-            gateway = services.add_gateway(protocol, *options)
-            if is_fix:
-                gateway.command[1:3] = "-c", LONG_LOOKUP_PROGRAM
-            services.start()
-            deployment = Deployment(node, gateway, recorder)
-            deployment.define(1, "OAK")
-            yield deployment
+    defaults = {"node": ("--segment-mib", "4", *pinned), "recorder": SMALL_LOG, protocol: options}
+    if protocol != "fix":  # the tests of FIX stall the node for longer
+        defaults["liveness_s"] = LIVENESS_S
+    venue = Venue(folder, separate_driver=True, **defaults | parts)
+    if venue.fix:
+        venue.fix.command[1:3] = "-c", LONG_LOOKUP_PROGRAM
+    with venue:
+        yield Deployment(venue, venue.processes[protocol])
 
 
 def order(cl_ord_id: str, side: int, quantity: int, price: str, symbol: str = "OAK") -> dict[int, object]:

@@ -11,7 +11,6 @@ from http.client import HTTPConnection, HTTPSConnection
 from pathlib import Path
 from typing import Any
 
-from seriatim.engine import LOGIC_VERSION
 from seriatim.gateways.http.keys import hash_of
 from seriatim.venue.supervisor.process import SupervisedProcess
 from tests.gateways.deployment import Deployment, deployed
@@ -86,10 +85,7 @@ def write_http_config(folder: Path, extra: str = "") -> Path:
 
 
 @contextmanager
-def http_venue(
-    folder: Path, extra: str = "", logic_version: int = LOGIC_VERSION
-) -> Iterator[tuple[Deployment, HttpClient]]:
-    """Start a venue that trades OAK, with an HTTP gateway."""
-    config = "--config", str(write_http_config(folder, extra))
-    with deployed(folder, *config, logic_version=logic_version, protocol="http") as deployment:
+def http_venue(folder: Path, extra: str = "", **settings: Any) -> Iterator[tuple[Deployment, HttpClient]]:
+    """Start a venue that trades OAK, with an HTTP gateway. `settings` go to `deployed`."""
+    with deployed(folder, "--config", str(write_http_config(folder, extra)), protocol="http", **settings) as deployment:
         yield deployment, HttpClient(deployment.gateway.port)

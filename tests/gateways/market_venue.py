@@ -14,7 +14,6 @@ from websockets.sync.client import ClientConnection, connect
 from seriatim.marketdata import JournalBooks
 from seriatim.tools.commands import admin as admin_commands
 from seriatim.venue.supervisor.helpers import free_port
-from seriatim.venue.supervisor.services import PublisherProcess
 from tests.gateways.deployment import Deployment
 from tests.gateways.http_venue import KEYS, HttpClient, Response, http_venue
 from tests.waiting import TIMEOUT_S, wait_for
@@ -76,8 +75,8 @@ class Subscriber:
 class MarketVenue:
     """A deployment with a publisher, and its market data port."""
 
-    def __init__(self, deployment: Deployment, web: HttpClient, publisher: PublisherProcess, port: int) -> None:
-        self.deployment, self.web, self.publisher, self.port = deployment, web, publisher, port
+    def __init__(self, deployment: Deployment, web: HttpClient, port: int) -> None:
+        self.deployment, self.web, self.publisher, self.port = deployment, web, deployment.venue.publisher, port
 
     def query(self, path: str, who: str = "alice") -> Response:
         """Request `/instruments/PATH`, retrying while the feed is stale (the publisher is two seconds late)."""
@@ -112,11 +111,8 @@ class MarketVenue:
 def market(folder: Path, extra: str = "") -> Iterator[MarketVenue]:
     """Start a venue with an HTTP gateway and a publisher."""
     port = free_port()
-    with (
-        http_venue(folder, f'market-listen = "127.0.0.1:{port}"\n{extra}') as (deployment, web),
-        deployment.publisher() as publisher,
-    ):
-        venue = MarketVenue(deployment, web, publisher, port)
+    with http_venue(folder, f'market-listen = "127.0.0.1:{port}"\n{extra}', publisher=()) as (deployment, web):
+        venue = MarketVenue(deployment, web, port)
         wait_for(lambda: venue.query("OAK/bars").status == 200)  # from now on the gateway sees every trade
         yield venue
 

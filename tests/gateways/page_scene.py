@@ -68,7 +68,7 @@ def coin_market(folder: Path) -> Iterator[MarketVenue]:
 
 def run_operator_command(venue: MarketVenue, command: Any) -> None:
     """Execute an operator's command."""
-    with venue.deployment.node.client() as operator:
+    with venue.deployment.operator() as operator:
         administer(operator, command)
 
 

@@ -27,7 +27,7 @@ from tests.gateways.http.web_sockets import receive, stream
 from tests.gateways.http_venue import KEYS, HttpClient, http_venue, write_http_config
 from tests.gateways.market_venue import MarketVenue, Subscriber, admin, market, open_socket
 from tests.idling import idling
-from tests.recorder.recorder_help import recording
+from tests.venue import RecorderThread
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = pytest.mark.system
@@ -77,7 +77,7 @@ def test_a_recorder_wakes_drop_copies_and_the_streams_of_other_gateways(
         deployment.recorder.terminate(TIMEOUT_S)
         config = RecorderConfig(journal=deployment.node.journal, log=tmp_path / "own", aeron_dir=deployment.aeron_dir)
         with (
-            recording(config),
+            RecorderThread(config),
             deployment.another_gateway("--config", str(tmp_path / "fix.toml")) as fix,
             deployment.another_gateway("--config", str(tmp_path / "http.toml"), protocol="http") as http,
             fix.client("AUDIT") as audit,
@@ -137,7 +137,7 @@ def test_a_query_and_a_subscriber_do_not_wait_for_the_next_batch_of_the_feed(
     with (
         MarketDataServer(config) as server,
         Receiver(aeron_dir=aeron_dir) as witness,
-        venue.deployment.node.client(timeout_s=TIMEOUT_S) as client,
+        venue.deployment.operator() as client,
     ):
         asyncio.run(server.query("OAK", lambda gateway, name: gateway.bars(name, 60, 0), needs_history=True))
         bid(101)

@@ -8,7 +8,7 @@ import pytest
 from seriatim.client import Link
 from seriatim.client._named_sessions import gateway_sessions, session_key
 from seriatim.engine import NewOrder, Side
-from tests.gateways.exchange import GATEWAY_VENUE, key, running_exchange
+from tests.gateways.exchange import GATEWAY_VENUE, Exchange, key
 from tests.gateways.http.web_sockets import PLACE, call, live_prices, receive, stream, trading
 from tests.gateways.http_venue import HttpClient, http_venue
 from tests.previous_release import COMMAND, needs_previous
@@ -28,7 +28,7 @@ def test_a_recorder_sends_only_the_selected_sessions_that_the_user_may_log_on_to
         return sorted(each.owner for each in gateway_sessions(exchange.client(user).config, None, prefixes))
 
     users = sorted(["firm", *(f"customer-{number}" for number in range(150))])
-    with running_exchange(tmp_path) as exchange, Link(exchange.client("gateway").config) as link:
+    with Exchange(tmp_path) as exchange, Link(exchange.client("gateway").config) as link:
         for user in users:
             link.session(name="http", on_behalf_of=user)
         keys = [session_key("http", user) for user in users]
@@ -45,18 +45,18 @@ checksum_of, decode = it.checksum_of, it.decode_sessions
 def tapped(read):
     return lambda rows: print(rows["owner"].tolist(), file=open({str(sent)!r}, "a"), flush=True) or read(rows)
 it.checksum_of, it.decode_sessions = tapped(checksum_of), tapped(decode)"""
-    with running_exchange(tmp_path) as exchange, Link(exchange.client("gateway").config) as link:
+    with Exchange(tmp_path) as exchange, Link(exchange.client("gateway").config) as link:
         (tmp_path / "http.toml").write_text(GATEWAY_VENUE + key("alice", "alice", "alice"))
-        restart_with(exchange.http_gateway, tap)
+        restart_with(exchange.http, tap)
         assert exchange.web.order("buy", 1, "5").status == 201
-        for gateway in (exchange.http_gateway, exchange.fix_gateway):
+        for gateway in (exchange.http, exchange.fix):
             restart_with(gateway, tap)
-        with exchange.fix("ANN"):  # the start has fetched all sessions by now
+        with exchange.firm("ANN"):  # the start has fetched all sessions by now
             for name in ("http", "FIX.4.4:OTHER->SERIATIM"):
                 link.session(name=name, on_behalf_of="bystander")
-        with exchange.fix("FIRM"), stream(exchange.web) as client:
+        with exchange.firm("FIRM"), stream(exchange.web) as client:
             assert len(receive(client)["orders"]) == 1
-            exchange.execute(NewOrder(1, 1, Side.SELL, 1, 500))
+            exchange.administer(NewOrder(1, 1, Side.SELL, 1, 500))
             assert receive(client)["executions"]
             assert exchange.web.request("GET", "/balances").status == 200
     assert "bystander" not in sent.read_text()
@@ -64,7 +64,9 @@ it.checksum_of, it.decode_sessions = tapped(checksum_of), tapped(decode)"""
 
 def test_an_idle_logon_ends_and_keeps_its_orders_unless_a_socket_or_cancel_on_disconnect_needs_it(tmp_path: Path):
     def logged_on() -> set[str]:
-        return {it.name.removeprefix("http ") for it in gateway_sessions(venue.node.client().config) if it.is_connected}
+        return {
+            it.name.removeprefix("http ") for it in gateway_sessions(venue.venue.client_config()) if it.is_connected
+        }
 
     with http_venue(tmp_path) as (venue, _):
         restart_with(venue.gateway, "import seriatim.gateways.http.idle_cache as it; it.KEPT, it.IDLE_S = 0, 1.0")

@@ -10,19 +10,18 @@ from seriatim.engine import BustTrade, NewOrder, Side
 from seriatim.errors import Disconnected
 from seriatim.gateways.fix.client import FixClient
 from seriatim.journal.maintenance.backup import backup
-from seriatim.tools.testing import NodeProcess
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.services import PublisherProcess
+from tests.gateways.fix.market_data import TRADES_REQUEST
 from tests.gateways.market_venue import market
+from tests.venue import Venue
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = pytest.mark.system
 
-TRADES_REQUEST = [(262, "trades"), (263, 1), (264, 0), (265, 1), (267, 1), (269, 2), (146, 1), (55, "OAK")]
 
-
-def trade(node: NodeProcess, price: int) -> None:
-    with node.client() as client:
+def trade(venue: Venue, price: int) -> None:
+    with venue.client() as client:
         for cl_ord_id, side in enumerate((Side.BUY, Side.SELL), 1):
             client.call(NewOrder(cl_ord_id, 1, side, 1, price))
 
@@ -39,11 +38,11 @@ def test_subscribers_are_notified_and_get_the_restored_history(tmp_path: Path):
         def fix_subscriber(sender: str) -> FixClient:
             return FixClient("127.0.0.1", port, sender=sender, target="SERIATIM", timeout_s=TIMEOUT_S)
 
-        trade(venue.deployment.node, 5_000)
+        trade(venue.deployment.venue, 5_000)
         backup(venue.deployment.node.journal, tmp_path / "restored" / "journal")
-        trade(venue.deployment.node, 9_000)
+        trade(venue.deployment.venue, 9_000)
         wait_for(lambda: high_and_close().get("high") == "90.00")
-        with NodeProcess(tmp_path / "restored") as restored:
+        with Venue(tmp_path / "restored", listing=()) as restored:
             aeron_dir = venue.deployment.aeron_dir
             publisher = PublisherProcess(restored.journal, venue.publisher.log_folder, aeron_dir)
             with venue.subscriber() as web, fix_subscriber("BEFORE") as fix:

@@ -11,7 +11,7 @@ from seriatim.engine import Asset, BustTrade, Deposit, FundedInstrument, Instrum
 from seriatim.venue.supervisor.helpers import free_port
 from tests.bus.bus_help import run_command
 from tests.gateways.deployment import BUY, SELL, LongTimeoutClient, order
-from tests.gateways.exchange import key, running_exchange
+from tests.gateways.exchange import Exchange, key
 from tests.gateways.market_venue import MarketVenue, market
 from tests.waiting import wait_for
 
@@ -31,7 +31,7 @@ def venue(tmp_path: Path) -> Iterator[MarketVenue]:
 
 
 def execute(venue: MarketVenue, *commands: object) -> None:
-    with venue.deployment.node.client() as operator:
+    with venue.deployment.operator() as operator:
         for command in commands:
             administer(operator, command)
 
@@ -79,17 +79,17 @@ def test_an_uncovered_order_leaves_the_public_book(venue: MarketVenue):
 def test_both_parties_get_the_cancels_of_a_bust_or_of_the_upgrade_after_it(tmp_path: Path, logic_version: str):
     alice = tenant_owner("http alice", "gateway")
     with (
-        running_exchange(tmp_path, key("alice", "alice"), node_options=("--logic-version", logic_version)) as exchange,
-        exchange.fix("FIRM") as firm,
+        Exchange(tmp_path, key("alice", "alice"), node_options=("--logic-version", logic_version)) as exchange,
+        exchange.firm("FIRM") as firm,
     ):
         for command in (*FUNDING, Deposit("bank", 1, alice, "USD", 10), Deposit("bank", 2, "firm", "OAK", 1)):
-            exchange.execute(command)
+            exchange.administer(command)
         exchange.web.order("buy", 1, "10")
         firm.send("D", order("sale", SELL, 1, "10"))
         firm.send("D", order("bid", BUY, 1, "5"))
         assert [firm.receive()[150] for _ in range(3)] == ["0", "F", "0"]
         offer = exchange.web.order("sell", 1, "20").body
-        exchange.execute(BustTrade(1))
+        exchange.administer(BustTrade(1))
         assert firm.receive()[150] == "H"
         if logic_version == "8":
             exchange.restart_node("--logic-version", "9")

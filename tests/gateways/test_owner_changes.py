@@ -17,7 +17,7 @@ from seriatim.gateways.fix.client import FixClient
 from seriatim.schemas import FixSessionsRequest
 from tests.bus.bus_help import has_logged, popen
 from tests.gateways.deployment import BUY, TIME, LongTimeoutClient, order, request
-from tests.gateways.exchange import GATEWAY_VENUE, Exchange, admin, configure, key, running_exchange, sessions
+from tests.gateways.exchange import GATEWAY_VENUE, Exchange, admin, configure, key, sessions
 from tests.gateways.http.web_sockets import trading
 from tests.gateways.http_venue import KEYS
 from tests.waiting import TIMEOUT_S, wait_for
@@ -33,7 +33,7 @@ CHANGES = pytest.mark.parametrize(
 
 @pytest.fixture(scope="module")
 def exchange(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Exchange]:
-    with running_exchange(tmp_path_factory.mktemp("venue")) as exchange:
+    with Exchange(tmp_path_factory.mktemp("venue")) as exchange:
         yield exchange
 
 
@@ -52,11 +52,11 @@ def clients(n: int, user: str | None) -> str:
 
 
 def firm(exchange: Exchange, sender: str, **settings: Any) -> FixClient:
-    return LongTimeoutClient("127.0.0.1", exchange.fix_gateway.port, sender=sender, target="SERIATIM", **settings)
+    return LongTimeoutClient("127.0.0.1", exchange.fix.port, sender=sender, target="SERIATIM", **settings)
 
 
 def sell(exchange: Exchange, price: int) -> None:
-    exchange.execute(NewOrder(1, 1, Side.SELL, 1, price * 100))
+    exchange.administer(NewOrder(1, 1, Side.SELL, 1, price * 100))
 
 
 def owners_of_orders(exchange: Exchange, n: int) -> list[str]:
@@ -86,10 +86,10 @@ def test_a_fix_client_gets_its_new_user_once_its_orders_have_ended(
         assert [audit.receive()[150] for _ in range(3)] == ["F", "4", "0"]
     assert owners_of_orders(exchange, n) == [new or "gateway"]
     if new:
-        exchange.execute(SetUserStatus(UserAction.DISABLE, new))
+        exchange.administer(SetUserStatus(UserAction.DISABLE, new))
         with pytest.raises(FixLogonRefused):  # it does not return to its former user
             firm(exchange, f"D{n}", reset=False, next_out=100).log_on()
-        exchange.execute(SetUserStatus(UserAction.ENABLE, new))
+        exchange.administer(SetUserStatus(UserAction.ENABLE, new))
 
 
 def test_a_missed_last_fill_and_the_sequence_numbers_survive_a_change_of_user(exchange: Exchange, n: int):
@@ -109,7 +109,7 @@ def test_a_fix_order_that_crosses_the_reload_stays_with_its_client(exchange: Exc
     configure(exchange, "fix", clients(n, ""))
     (desk := firm(exchange, f"D{n}")).log_on()
     (exchange.folder / "fix.toml").write_text(GATEWAY_VENUE + clients(n, "ann"))
-    popen(exchange.fix_gateway).send_signal(signal.SIGHUP)
+    popen(exchange.fix).send_signal(signal.SIGHUP)
     ids = map(str, itertools.count())
     with pytest.raises(Disconnected):
         wait_for(lambda: request(desk, "D", order(next(ids), BUY, 1, str(n))) is None)  # trades until it raises
@@ -193,23 +193,23 @@ def test_a_stopped_key_does_not_escape_by_a_rotation_and_a_rename(
     configure(exchange, "http", key(f"k{n}", "old"))
     with trading(exchange.web, None, "old") as socket:
         session = sessions(exchange)[-1].session
-        exchange.execute(SetUserStatus(action, "", session))
+        exchange.administer(SetUserStatus(action, "", session))
         configure(exchange, "http", key(f"renamed{n}" if at_once else f"k{n}", "new"))
         with pytest.raises(ConnectionClosed):
             socket.recv(TIMEOUT_S)
     assert (status("old"), status("new")) == (401, 403)
     configure(exchange, "http", key(f"renamed{n}", "new"), restarts=restarts)
     assert (status("old"), status("new")) == (401, 403)
-    exchange.execute(SetUserStatus(UserAction.ENABLE, "", session))
+    exchange.administer(SetUserStatus(UserAction.ENABLE, "", session))
     assert status("new") == 201
 
 
 def test_a_start_warns_of_a_new_key_in_place_of_a_disabled_one(exchange: Exchange, n: int):
     configure(exchange, "http", key(f"k{n}", "old"))
     assert exchange.web.order("buy", 1, str(n), who="old").status == 201
-    exchange.execute(SetUserStatus(UserAction.DISABLE, "", sessions(exchange)[-1].session))
+    exchange.administer(SetUserStatus(UserAction.DISABLE, "", sessions(exchange)[-1].session))
     configure(exchange, "http", key(f"renamed{n}", "new"), restarts=True)
-    assert has_logged(exchange.http_gateway, "disabled or killed key is missing", f"k{n}", f"renamed{n}")
+    assert has_logged(exchange.http, "disabled or killed key is missing", f"k{n}", f"renamed{n}")
 
 
 def test_a_request_without_the_trailer_gets_the_short_rows_of_the_fix_sessions(exchange: Exchange):
@@ -231,4 +231,4 @@ def test_a_rotated_key_keeps_its_orders_when_a_restart_changes_its_user(exchange
     configure(exchange, "http", key(f"k{n}", "new", f"fay{n}"), restarts=True)
     assert web.request("GET", f"/orders/{resting}", who="new").status == 200
     configure(exchange, "http", key(f"other{n}", "old", f"fay{n}"))
-    wait_for(lambda: has_logged(exchange.http_gateway, "has live orders, but no key", user))
+    wait_for(lambda: has_logged(exchange.http, "has live orders, but no key", user))

@@ -9,7 +9,6 @@ import subprocess
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack, closing, suppress
-from dataclasses import dataclass
 from http.client import HTTPSConnection
 from pathlib import Path
 from types import SimpleNamespace
@@ -18,8 +17,8 @@ import pytest
 from websockets.exceptions import ConnectionClosed
 from websockets.sync.client import ClientConnection, connect
 
-from seriatim import Client, ClientConfig, administer
-from seriatim.auth.keys import read_key, write_key
+from seriatim import Client
+from seriatim.auth.keys import read_key
 from seriatim.config import Fallback
 from seriatim.engine import EventKind, NewOrder, Side
 from seriatim.errors import LogonRefused
@@ -28,11 +27,10 @@ from seriatim.gateways.settings import Tls
 from seriatim.gateways.tls import LoadedTls
 from seriatim.metrics.counters import counts
 from seriatim.venue.supervisor.helpers import free_port
-from seriatim.venue.supervisor.node import SupervisedNode
-from seriatim.venue.supervisor.services import SMALL_LOG, GatewayProcess
-from seriatim.venue.supervisor.venue import Stage, SupervisedVenue
-from tests.bus.bus_help import SMALL_SEGMENTS, has_logged, instrument, popen
+from seriatim.venue.supervisor.services import SMALL_LOG
+from tests.bus.bus_help import has_logged, popen
 from tests.command_line import output_of, run_main
+from tests.venue import Venue
 from tests.waiting import TIMEOUT_S, wait_for
 
 grpc_credentials = pytest.importorskip("seriatim.gateways.grpc.credentials")
@@ -40,6 +38,7 @@ grpc_credentials = pytest.importorskip("seriatim.gateways.grpc.credentials")
 NEW_KEY = "-newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes"
 LEAF = "-addext basicConstraints=critical,CA:FALSE"
 AUTHORITIES = "authority", "self_signed", "self_signed_leaf"
+GATEWAYS = "grpc", "fix", "http"
 ACCEPTED = "self_signed", "self_signed_leaf", "version_1", "marked_as_ca", "chained"
 REFUSED = "stranger", "same_issuer_name", "expired", "for_servers", "issued_by_leaf", "wrong_key_usage", ""
 
@@ -85,23 +84,27 @@ def create_certificates(folder: Path) -> None:
     join(folder, "firms", *AUTHORITIES)
 
 
-@dataclass
-class Venue:
-    folder: Path
-    node: SupervisedNode
-    gateways: dict[str, GatewayProcess]
-    ports: dict[str, int]
+class TlsVenue(Venue):
+    """All three gateways with mutual TLS, and their `ports`."""
+
+    def __init__(self, folder: Path) -> None:
+        self.ports = {"http market": free_port(), "fix market": free_port()}
+        gateways = {kind: ["--config", folder / f"{kind}.toml"] for kind in GATEWAYS}
+        for kind in ("fix", "http"):
+            gateways[kind] += "--market-data", f"127.0.0.1:{self.ports[f'{kind} market']}"
+        super().__init__(folder, users={}, recorder=SMALL_LOG, **gateways)
+        self.ports |= {kind: self.processes[kind].port for kind in gateways}
 
     def admin(self, *arguments: object) -> str:
-        return output_of("admin", *arguments, "--aeron-dir", self.node.aeron_dir)
+        return output_of("admin", *arguments, "--aeron-dir", self.aeron_dir)
 
     def refusal(self, *arguments: object) -> str:
-        result = run_main("admin", *arguments, "--aeron-dir", self.node.aeron_dir)
+        result = run_main("admin", *arguments, "--aeron-dir", self.aeron_dir)
         assert result.returncode == 1
         return result.stdout + result.stderr
 
     def metric(self, kind: str, name: str) -> list[int]:
-        found = (each for each in counts(self.node.aeron_dir) if each.name == name)
+        found = (each for each in counts(self.aeron_dir) if each.name == name)
         return [each.value for each in found if each.labels.get("name", "").startswith(kind) or each.who == kind]
 
     def context(self, firm: str) -> ssl.SSLContext:
@@ -133,39 +136,24 @@ class Venue:
 
     def client(self, user: str = "", firm: str = "") -> Client:
         """A client over IPC, or over gRPC with the firm's certificate."""
-        settings = {"user": user, "key_file": self.folder / f"{user or 'operator'}.key", "timeout_s": TIMEOUT_S}
-        if firm:
-            files = (self.folder / name for name in ("authority.pem", f"{firm}.pem", f"{firm}.key"))
-            settings["fallback"] = Fallback(f"127.0.0.1:{self.ports['grpc']}", *files)
-            settings["ingress"] = f"aeron:udp?endpoint=127.0.0.1:{free_port()}"
-        return Client(ClientConfig(aeron_dir=self.node.aeron_dir, **settings))
+        if not firm:
+            return super().client(user)
+        files = (self.folder / name for name in ("authority.pem", f"{firm}.pem", f"{firm}.key"))
+        fallback = Fallback(f"127.0.0.1:{self.ports['grpc']}", *files)
+        return super().client(user, fallback=fallback, ingress=f"aeron:udp?endpoint=127.0.0.1:{free_port()}")
 
 
 @pytest.fixture(scope="module")
-def venue(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Venue]:
+def venue(tmp_path_factory: pytest.TempPathFactory) -> Iterator[TlsVenue]:
     folder = tmp_path_factory.mktemp("venue")
     create_certificates(folder)
     expired_at = time.time() + 1
-    write_key(folder / "operator.key")
     tls = '[tls]\ncertificate = "server.pem"\nkey = "server.key"\nauthorities = "firms.pem"\n'
     keyed = f'{tls}[venue]\nkey-file = "operator.key"\n'
     texts = {"grpc": tls, "fix": keyed, "http": f'{keyed}[key.alice]\nhash = "{hash_of("srt_alice")}"\n'}
-    for name, text in {**texts, "users": "# Nobody yet.\n"}.items():
+    for name, text in texts.items():
         (folder / f"{name}.toml").write_text(text)
-    options = "--key-file", str(folder / "operator.key"), "--users", str(folder / "users.toml")
-    with SupervisedVenue(folder) as supervised:
-        node = supervised.add_node(*SMALL_SEGMENTS, *options)
-        supervised.add_recorders(*SMALL_LOG, *options)
-        venue = Venue(folder, node, {}, {"http market": free_port(), "fix market": free_port()})
-        for kind in texts:
-            gateway = venue.gateways[kind] = supervised.add_gateway(kind, "--config", str(folder / f"{kind}.toml"))
-            venue.ports[kind] = gateway.port
-            if market_port := venue.ports.get(f"{kind} market"):
-                gateway.command += ["--market-data", f"127.0.0.1:{market_port}"]
-        supervised.start(Stage.FOLLOWERS)
-        with venue.client() as operator:
-            administer(operator, instrument())
-        supervised.start()
+    with TlsVenue(folder) as venue:
         wait_for(lambda: time.time() > expired_at)
         yield venue
 
@@ -186,12 +174,12 @@ def assert_open(websockets: list[ClientConnection]) -> None:
 
 @pytest.mark.system
 @pytest.mark.parametrize("firm", ACCEPTED + REFUSED)
-def test_a_certificate_is_accepted_on_all_ports_or_on_none(venue: Venue, firm: str):
+def test_a_certificate_is_accepted_on_all_ports_or_on_none(venue: TlsVenue, firm: str):
     assert set(venue.shown_certificates(firm)) == set(venue.ports if firm in ACCEPTED else ())
 
 
 @pytest.mark.system
-def test_http_and_grpc_accept_a_signature_that_webpki_lacks_until_its_authority_is_removed(venue: Venue):
+def test_http_and_grpc_accept_a_signature_that_webpki_lacks_until_its_authority_is_removed(venue: TlsVenue):
     create_certificate(venue.folder, "sha512", f"{LEAF} -sha512", "authority")
     with closing(HTTPSConnection("127.0.0.1", venue.ports["http"], context=venue.context("sha512"))) as connection:
         connection.request("GET", "/orders")
@@ -203,7 +191,7 @@ def test_http_and_grpc_accept_a_signature_that_webpki_lacks_until_its_authority_
 
 
 @pytest.mark.system
-def test_an_intermediate_can_be_the_only_authority_on_all_ports(venue: Venue):
+def test_an_intermediate_can_be_the_only_authority_on_all_ports(venue: TlsVenue):
     with ExitStack() as stack:
         stack.callback(venue.admin, "reload")
         stack.callback(join, venue.folder, "firms", *AUTHORITIES)
@@ -214,7 +202,7 @@ def test_an_intermediate_can_be_the_only_authority_on_all_ports(venue: Venue):
         venue.client(firm="chained").close()
 
 
-def test_a_native_port_sends_close_notify_and_no_session_ticket(venue: Venue):
+def test_a_native_port_sends_close_notify_and_no_session_ticket(venue: TlsVenue):
     """A ticket can make a client with a reader thread lose its first request."""
     plain = socket.create_connection(("127.0.0.1", venue.ports["http market"]), TIMEOUT_S)
     context = venue.context("version_1")
@@ -224,16 +212,16 @@ def test_a_native_port_sends_close_notify_and_no_session_ticket(venue: Venue):
         assert (tls.version(), tls.session.has_ticket) == ("TLSv1.3", False)
 
 
-def test_the_http_port_sends_no_session_ticket_to_clients_without_certificates(venue: Venue):
+def test_the_http_port_sends_no_session_ticket_to_clients_without_certificates(venue: TlsVenue):
     tls = Tls(certificate=venue.folder / "server.pem", key=venue.folder / "server.key")
     assert LoadedTls(tls).context.num_tickets == 0
 
 
-def test_a_renewal_applies_to_all_ports_once_it_is_complete_and_its_expiry_is_reported(venue: Venue):
+def test_a_renewal_applies_to_all_ports_once_it_is_complete_and_its_expiry_is_reported(venue: TlsVenue):
     with ExitStack() as stack:
         websockets, old = venue.websockets(stack, "chained"), venue.shown_certificates("chained")
         (venue.folder / "server.key").write_text((venue.folder / "stranger.key").read_text())
-        assert venue.refusal("reload").count("cannot be used for TLS") == len(venue.gateways)
+        assert venue.refusal("reload").count("cannot be used for TLS") == len(GATEWAYS)
         assert venue.shown_certificates("chained") == old
         renew(venue.folder, 3)
         venue.admin("reload")
@@ -243,12 +231,12 @@ def test_a_renewal_applies_to_all_ports_once_it_is_complete_and_its_expiry_is_re
         end_ns = (
             ssl.cert_time_to_seconds(venue.websockets(stack, "chained")[0].socket.getpeercert()["notAfter"]) * 10**9
         )
-    wait_for(lambda: all(end_ns in venue.metric(kind, "certificate expiry ns") for kind in venue.gateways))
+    wait_for(lambda: all(end_ns in venue.metric(kind, "certificate expiry ns") for kind in GATEWAYS))
     wait_for(lambda: all(has_logged(each, "expires soon", '"subject": "server"') for each in venue.gateways.values()))
-    assert not has_logged(venue.gateways["http"], "expires soon", "firms.pem")
+    assert not has_logged(venue.processes["http"], "expires soon", "firms.pem")
 
 
-def test_a_grpc_connection_from_before_a_reload_cannot_start_a_call_with_a_revoked_certificate(venue: Venue):
+def test_a_grpc_connection_from_before_a_reload_cannot_start_a_call_with_a_revoked_certificate(venue: TlsVenue):
     async def call(firm: str) -> None:
         peer = {"x509_pem_cert": [(venue.folder / f"{firm}.pem").read_bytes()]}
         async with credentials.while_trusted(SimpleNamespace(auth_context=lambda: peer)):
@@ -264,7 +252,7 @@ def test_a_grpc_connection_from_before_a_reload_cannot_start_a_call_with_a_revok
 
 
 @pytest.mark.system
-def test_a_removed_authority_closes_only_its_connections(venue: Venue):
+def test_a_removed_authority_closes_only_its_connections(venue: TlsVenue):
     with ExitStack() as stack:
         stack.callback(venue.admin, "reload")
         stack.callback(join, venue.folder, "firms", *AUTHORITIES)
@@ -280,7 +268,7 @@ def test_a_removed_authority_closes_only_its_connections(venue: Venue):
         assert can_trade(relayed)
 
 
-def test_revoking_an_api_key_closes_its_websockets_and_fails_its_request_in_flight(venue: Venue):
+def test_revoking_an_api_key_closes_its_websockets_and_fails_its_request_in_flight(venue: TlsVenue):
     venue.admin("user", "add", "firm", venue.folder / "firm.key")
     for name in ("old", "new"):
         venue.admin("api-key", "add", name, venue.folder / name, "--user", "firm")
@@ -299,7 +287,7 @@ def test_revoking_an_api_key_closes_its_websockets_and_fails_its_request_in_flig
         assert_open(kept)
 
 
-def test_a_rotation_ends_a_logon_over_grpc(venue: Venue):
+def test_a_rotation_ends_a_logon_over_grpc(venue: TlsVenue):
     venue.admin("user", "add", "remote", venue.folder / "remote.key")
     with venue.client("remote", "chained") as client:
         venue.admin("user", "rotate", "remote", venue.folder / "remote-2.key")
@@ -307,7 +295,7 @@ def test_a_rotation_ends_a_logon_over_grpc(venue: Venue):
             wait_for(lambda: client.poll() is None)  # polls until it raises
 
 
-def test_sighup_refuses_a_bad_file_and_then_revokes_a_role_of_a_logged_on_user(venue: Venue):
+def test_sighup_refuses_a_bad_file_and_then_revokes_a_role_of_a_logged_on_user(venue: TlsVenue):
     venue.admin("user", "add", "desk", venue.folder / "desk.key", "--role", "observe", "--role", "trade")
     text = (file := venue.folder / "users.toml").read_text().replace('"observe", "trade"', '"observe"')
     with venue.client("desk") as client:
@@ -319,7 +307,7 @@ def test_sighup_refuses_a_bad_file_and_then_revokes_a_role_of_a_logged_on_user(v
     wait_for(lambda: has_logged(venue.node, "reload refused", "users.toml is not valid TOML"))
 
 
-def test_a_setting_that_needs_a_restart_is_refused_by_name(venue: Venue):
+def test_a_setting_that_needs_a_restart_is_refused_by_name(venue: TlsVenue):
     text = (file := venue.folder / "http.toml").read_text()
     file.write_text(f"silence-s = 5\n{text}")
     refusal = venue.refusal("reload")
@@ -338,7 +326,7 @@ def test_a_setting_that_needs_a_restart_is_refused_by_name(venue: Venue):
         ("api-key add alice spare", "exists with other settings"),
     ],
 )
-def test_a_refused_command_changes_no_file(venue: Venue, line: str, message: str, monkeypatch: pytest.MonkeyPatch):
+def test_a_refused_command_changes_no_file(venue: TlsVenue, line: str, message: str, monkeypatch: pytest.MonkeyPatch):
     def files() -> dict[Path, bytes]:
         return {path: path.read_bytes() for pattern in ("*.toml", "keys/*") for path in venue.folder.glob(pattern)}
 

@@ -20,9 +20,10 @@ from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.services import GatewayProcess
 from tests.bus.bus_help import has_logged
 from tests.gateways.deployment import log_on, order
-from tests.gateways.exchange import ROLES, Exchange, key, list_users, running_exchange
+from tests.gateways.exchange import ROLES, Exchange, key
 from tests.gateways.http.web_sockets import PLACE, call, live_prices, trading
 from tests.refusals import has_reason
+from tests.venue.processes import list_users
 from tests.waiting import TIMEOUT_S, wait_for
 
 
@@ -37,7 +38,7 @@ def shared(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Exchange]:
         key("supervisor", "slow", "supervisor") + 'scopes = ["administer"]\n',
         key("operator", "few") + 'scopes = ["administer"]\n',
     )
-    with running_exchange(tmp_path_factory.mktemp("venue"), *keys) as exchange:
+    with Exchange(tmp_path_factory.mktemp("venue"), *keys) as exchange:
         yield exchange
 
 
@@ -46,8 +47,8 @@ def exchange(shared: Exchange) -> Iterator[Exchange]:
     """The shared venue. Its books are emptied and its users enabled after each test."""
     yield shared
     for user in ("firm", "gateway"):
-        shared.execute(SetUserStatus(UserAction.KILL, user))
-        shared.execute(SetUserStatus(UserAction.ENABLE, user))
+        shared.administer(SetUserStatus(UserAction.KILL, user))
+        shared.administer(SetUserStatus(UserAction.ENABLE, user))
 
 
 def test_an_http_key_cannot_administer_without_the_role(exchange: Exchange):
@@ -98,7 +99,7 @@ def test_a_user_that_may_no_longer_trade_loses_its_protected_orders(exchange: Ex
         stack.callback(file.write_text, users)
         with trading(exchange.web, grace_s, "viewer") as client:
             assert call(client, PLACE)["status"] == 201
-            file.write_text(users.replace(ROLES["firm"], ROLES["supervisor"]))
+            file.write_text(users.replace(json.dumps(ROLES["firm"]), json.dumps(ROLES["supervisor"])))
             exchange.reload()
         wait_for(lambda: not live_prices(exchange.web, "viewer"))
         with pytest.raises(ConnectionClosed, match="not_allowed"):
@@ -125,7 +126,7 @@ def fix_status(client: FixClient, fields: dict[int, object]) -> str:
 
 @pytest.mark.system
 def test_a_kill_cancels_on_every_route_and_holds_for_a_new_desk_until_it_is_released(exchange: Exchange):
-    with exchange.client("firm") as direct, exchange.fix("FIRM") as fix:
+    with exchange.client("firm") as direct, exchange.firm("FIRM") as fix:
         administer(direct, NewOrder(1, 1, Side.BUY, 1, 100))
         assert fix_status(fix, order("rests", 1, 1, "1.00")) == "0"
         resting = exchange.web.order("buy", 1, "1.00", who="viewer").body["id"]
@@ -133,7 +134,7 @@ def test_a_kill_cancels_on_every_route_and_holds_for_a_new_desk_until_it_is_rele
         assert fix.receive(TIMEOUT_S)[39] == "4"
         wait_for(lambda: exchange.web.request("GET", f"/orders/{resting}", who="viewer").body["status"] == "cancelled")
         wait_for(lambda: len(direct.orders().orders) == 0)
-    with exchange.fix("FIRM", "NEW") as desk:
+    with exchange.firm("FIRM", "NEW") as desk:
         assert fix_status(desk, order("killed", 1, 1, "1.00")) == "8"
         assert exchange.web.order("buy", 1, "1.00", who="viewer").status == 409
         assert ["firm", "killed"] in [line.split() for line in exchange.admin("show").splitlines()]
@@ -143,7 +144,7 @@ def test_a_kill_cancels_on_every_route_and_holds_for_a_new_desk_until_it_is_rele
 
 @pytest.mark.system
 def test_disabling_ends_and_refuses_logons_on_every_route_and_leaves_others_alone(exchange: Exchange):
-    web, fix, direct = exchange.web, exchange.fix("FIRM"), exchange.client("firm")
+    web, fix, direct = exchange.web, exchange.firm("FIRM"), exchange.client("firm")
     target = {"channel": IPC, "aeron_dir": direct.config.aeron_dir, "user": "firm", "key": direct.config.key}
     with ExitStack() as stack:
         relay = stack.enter_context(GatewayProcess(direct.config.aeron_dir, protocol="grpc"))
@@ -167,12 +168,12 @@ def test_disabling_ends_and_refuses_logons_on_every_route_and_leaves_others_alon
     with pytest.raises(FollowRefused):
         instruments(direct.config)
     with pytest.raises(Disconnected):
-        exchange.fix("FIRM", "ANOTHER").log_on()
-    wait_for(lambda: has_logged(exchange.fix_gateway, "ANOTHER", "the user is disabled"))
+        exchange.firm("FIRM", "ANOTHER").log_on()
+    wait_for(lambda: has_logged(exchange.fix, "ANOTHER", "the user is disabled"))
     wait_for(lambda: web.request("GET", "/orders", who="viewer").status != 200)  # the gateway has seen the logon end
     for response in (web.order("buy", 1, "1.00", who="viewer"), web.request("GET", "/orders", who="viewer")):
         assert (response.status, response.body["error"]) == (403, "user_disabled")
-    wait_for(lambda: has_logged(exchange.http_gateway, "a key was refused", "firm", "the user is disabled"))
+    wait_for(lambda: has_logged(exchange.http, "a key was refused", "firm", "the user is disabled"))
     assert web.order("buy", 1, "1.00", who="alice").status == 201
     exchange.admin("user", "enable", "firm")
     assert len(web.request("GET", "/orders", who="viewer").body) == 1
@@ -186,7 +187,7 @@ def test_keys_without_a_user_can_trade_with_each_other_despite_equal_accounts_or
 
 
 def test_the_limits_of_an_account_are_counted_for_each_key(exchange: Exchange):
-    exchange.execute(SetLimits(RiskScope.ACCOUNT, 2, open_orders_max=1))
+    exchange.administer(SetLimits(RiskScope.ACCOUNT, 2, open_orders_max=1))
     placed = [exchange.web.order("buy", 1, "1.00", who=who, account=2).status for who in ("alice", "bob", "bob")]
     assert placed == [201, 201, 409]
     limits = json.loads(exchange.admin("show", "--json"))["limits"]
@@ -196,7 +197,7 @@ def test_the_limits_of_an_account_are_counted_for_each_key(exchange: Exchange):
 
 def test_fix_firms_without_a_user_are_separate_tenants_and_the_desks_of_one_firm_are_not(exchange: Exchange):
     prevention = {1: 3, 2964: 2}
-    with exchange.fix("ANN") as ann, exchange.fix("BOB") as bob, exchange.fix("ANN", "B") as second_desk:
+    with exchange.firm("ANN") as ann, exchange.firm("BOB") as bob, exchange.firm("ANN", "B") as second_desk:
         assert fix_status(ann, order("rests", 2, 5, "100.00") | prevention) == "0"
         fix_status(bob, order("trades", 1, 1, "100.00") | prevention)
         assert ann.receive(TIMEOUT_S)[39] == "1"
@@ -211,18 +212,18 @@ def test_fix_firms_without_a_user_are_separate_tenants_and_the_desks_of_one_firm
 @pytest.mark.system
 def test_removed_users_are_always_refused_and_unlisted_users_only_if_configured(tmp_path: Path):
     keys = key("gone", "alice", "gone"), key("unlisted", "bob", "nobody"), key("own", "slow")
-    with running_exchange(tmp_path, *keys) as exchange:
+    with Exchange(tmp_path, *keys) as exchange:
         web = exchange.web
         assert web.order("buy", 1, "1.00", who="alice").status == 201
-        list_users(tmp_path, "gateway", "firm")
+        list_users(tmp_path, {name: ROLES[name] for name in ("gateway", "firm")})
         exchange.restart_node()
         assert web.order("buy", 1, "1.00", who="alice").body["error"] == "user_disabled"
         assert web.order("buy", 1, "1.00", who="bob").status == 201
-        log_on(fix := exchange.fix("ANN"))
+        log_on(fix := exchange.firm("ANN"))
         fix.log_out()
         with pytest.raises(Disconnected):
-            exchange.fix("GONE", "B").log_on()
-        wait_for(lambda: has_logged(exchange.fix_gateway, "GONE", "removed from the list"))
+            exchange.firm("GONE", "B").log_on()
+        wait_for(lambda: has_logged(exchange.fix, "GONE", "removed from the list"))
         assert "disabled: removed from the list" in exchange.admin("show")
         exchange.restart_node("--listed-users-only")
         assert web.order("buy", 1, "1.00", who="bob").body["error"] == "user_not_listed"
@@ -232,7 +233,7 @@ def test_removed_users_are_always_refused_and_unlisted_users_only_if_configured(
 
 @pytest.mark.system
 def test_a_key_keeps_its_orders_over_an_upgrade_and_a_rename_and_orders_without_a_key_are_reported(tmp_path: Path):
-    with running_exchange(tmp_path, key("old", "alice"), node_options=("--logic-version", "6")) as exchange:
+    with Exchange(tmp_path, key("old", "alice"), node_options=("--logic-version", "6")) as exchange:
         web = exchange.web
         resting = web.order("sell", 5, "100.00", account=1).body["id"]
         exchange.restart_node("--logic-version", "7")
@@ -240,6 +241,6 @@ def test_a_key_keeps_its_orders_over_an_upgrade_and_a_rename_and_orders_without_
         assert [row["id"] for row in web.request("GET", "/orders").body] == [resting]
         taker = web.order("buy", 1, "100.00", who="bob", account=1, self_trade_prevention="cancel_oldest")
         assert taker.body["status"] == "filled"
-        assert not has_logged(exchange.http_gateway, "belong to no key")
+        assert not has_logged(exchange.http, "belong to no key")
         exchange.restart_http(key("old", "bob"))
-        wait_for(lambda: has_logged(exchange.http_gateway, "live orders belong to no key", "http old"))
+        wait_for(lambda: has_logged(exchange.http, "live orders belong to no key", "http old"))

@@ -1,36 +1,29 @@
 """A node and its followers in this process, whose logs are compared with a replay."""
 
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, contextmanager
-from dataclasses import dataclass
+from contextlib import contextmanager
 from pathlib import Path
 from threading import Event
 
 import numpy as np
 
-from seriatim import Client, ClientConfig, Recorder, RecorderConfig
+from seriatim import Client, ClientConfig
 from seriatim.engine import Side
 from seriatim.journal import JournalReader
 from seriatim.journal.storage.bounds import journal_end
-from seriatim.marketdata import MarketReplica, Publisher, PublisherConfig, Receiver
-from seriatim.marketdata.companion import CompanionPublisher
+from seriatim.marketdata import MarketReplica, Publisher, Receiver
 from seriatim.marketdata.public_log import PublicLog
 from seriatim.marketdata.settings import feed_of
 from seriatim.recorder.follow import Follower
-from seriatim.sequencer.node import Node
-from tests.bus.bus_help import NO_IDLE_TICKS_NS, flow, instrument, send_all, small_config
+from tests.bus.bus_help import NO_IDLE_TICKS_NS, flow, instrument, send_all
 from tests.recorder.recorder_help import logged, replayed_events, take_until
+from tests.venue import RecorderThread, ThreadedVenue
 from tests.waiting import TIMEOUT_S, wait_for
 
 
-@dataclass
 class LiveVenue:
-    client: Client
-    recorder: Recorder
-    companion: CompanionPublisher
-    hold: Event
-    is_held: Event
+    def __init__(self, client: Client, thread: RecorderThread) -> None:
+        self.client, self.recorder, self.companion, self._thread = client, thread.recorder, thread.companion, thread
 
     @property
     def publisher(self) -> Publisher:
@@ -64,43 +57,31 @@ class LiveVenue:
     @contextmanager
     def python_held(self) -> Iterator[None]:
         """Hold the recorder's own thread between two duty cycles."""
-        self.hold.set()
+        is_held, is_released = Event(), Event()
+        self._thread.between_cycles(lambda: (is_held.set(), is_released.wait()))
         try:
-            assert self.is_held.wait(TIMEOUT_S)
+            assert is_held.wait(TIMEOUT_S)
             yield
         finally:
-            self.hold.clear()
+            is_released.set()
 
 
 @contextmanager
 def live_venue(folder: Path, aeron_dir: str, segment_bytes: int = 64 << 20, **settings) -> Iterator[LiveVenue]:
     """A node, and a recorder with its publisher. On exit both logs must equal those of a separate replay."""
-    journal, stopped, hold, is_held = folder / "journal", Event(), Event(), Event()
-    common = {"journal": journal, "aeron_dir": aeron_dir, "segment_bytes": segment_bytes}
-    common["snapshot_every"] = settings.pop("snapshot_every", 1_000)
-
-    def should_stop() -> bool:
-        if hold.is_set():
-            is_held.set()
-            wait_for(lambda: not hold.is_set())
-        return stopped.is_set()
-
-    with ExitStack() as stack:
-        stack.enter_context(Node(small_config(journal, aeron_dir, tick_interval_ns=NO_IDLE_TICKS_NS)))
-        client = stack.enter_context(Client(ClientConfig(aeron_dir=aeron_dir, timeout_s=TIMEOUT_S)))
+    both = {"segment_bytes": segment_bytes, "snapshot_every": settings.pop("snapshot_every", 1_000)}
+    with (
+        ThreadedVenue(folder, aeron_dir, is_recorded=False, node={"tick_interval_ns": NO_IDLE_TICKS_NS}) as threads,
+        Client(ClientConfig(aeron_dir=aeron_dir, timeout_s=TIMEOUT_S)) as client,
+    ):
         client.call(instrument())
-        with ExitStack() as services:
-            companion = services.enter_context(CompanionPublisher(PublisherConfig(log=folder / "public", **common)))
-            recorder = Recorder(RecorderConfig(log=folder / "log", **common, **settings))
-            companion.enter_host(services, recorder, stopped.is_set)
-            services.callback(services.enter_context(ThreadPoolExecutor(1)).submit(recorder.run, should_stop).result)
-            services.callback(stopped.set)
-            venue = LiveVenue(client, recorder, companion, hold, is_held)
+        with threads.new_recorder(publisher=both, **both, **settings) as thread:
+            venue = LiveVenue(client, thread)
             venue.await_shared()
             yield venue
             venue.await_shared()
-        assert np.array_equal(logged(folder / "log"), replayed_events(journal))
-        assert logged_packets(folder / "public") == replayed_packets(journal)
+        assert np.array_equal(logged(folder / "log"), replayed_events(folder / "journal"))
+        assert logged_packets(folder / "public") == replayed_packets(folder / "journal")
 
 
 def split(packets) -> list[bytes]:

@@ -1,10 +1,9 @@
 """Helpers of the recorder's tests: a recorder process, journals, and reading from followers."""
 
 import json
-import threading
 from collections import deque
 from collections.abc import Iterable, Iterator
-from contextlib import ExitStack, contextmanager, nullcontext
+from contextlib import ExitStack, contextmanager
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -15,11 +14,10 @@ import numpy as np
 
 from seriatim._common.limits import DRIVER_SETTINGS
 from seriatim.client import Client
-from seriatim.config import ClientConfig, NodeConfig, RecorderConfig
+from seriatim.config import ClientConfig
 from seriatim.journal import JournalReader, Meta
 from seriatim.journal.format.layout import scan, segment_path
 from seriatim.metrics.counters import RECORDER
-from seriatim.recorder import Recorder
 from seriatim.recorder.event_log import EventLog, EventLogWriter
 from seriatim.recorder.event_log.layout import segments
 from seriatim.recorder.follow import Follower
@@ -105,31 +103,6 @@ def record_once(journal: Path, log: Path, *options: object) -> tuple[dict[str, A
     completed = run_main("recorder", journal, log, *options)
     assert completed.returncode == 0, completed.stderr
     return json.loads(completed.stdout), list(map(log_entry, completed.stderr.splitlines()))
-
-
-@contextmanager
-def recording(config: RecorderConfig) -> Iterator[None]:
-    """A recorder in a thread of this process."""
-    stopped = threading.Event()
-    with Recorder(config) as recorder:
-        thread = threading.Thread(target=recorder.run, args=(stopped.is_set,), daemon=True)
-        thread.start()
-        try:
-            yield
-        finally:
-            stopped.set()
-            thread.join()
-
-
-@contextmanager
-def running(folder: Path, aeron_dir: str, *, is_recorded: bool = True, **settings: Any) -> Iterator[None]:
-    """A node on `folder`/journal and its recorder on `folder`/log, in this process. `settings` apply to both."""
-    settings |= {"journal": folder / "journal", "aeron_dir": aeron_dir}
-    with (
-        Node(NodeConfig(own_driver=False, segment_bytes=2 << 20, **settings)),
-        recording(RecorderConfig(log=folder / "log", **settings)) if is_recorded else nullcontext(),
-    ):
-        yield
 
 
 @contextmanager

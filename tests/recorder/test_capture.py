@@ -34,7 +34,8 @@ from seriatim.sequencer.replica import Replica
 from seriatim.tools.synthetic import limit_orders
 from tests.bus.bus_help import instrument, send_all
 from tests.recorder.live_venue import live_venue
-from tests.recorder.recorder_help import caught_up, running
+from tests.recorder.recorder_help import caught_up
+from tests.venue import ThreadedVenue
 from tests.waiting import TIMEOUT_S, wait_for
 
 ORDERS = 52_000
@@ -154,7 +155,7 @@ def test_recorder_and_publisher_save_one_capture(tmp_path: Path, aeron_dir: str)
 @pytest.mark.parametrize("fault", [signal.SIGKILL, signal.SIGSTOP])
 def test_a_child_holds_no_file_and_its_failure_costs_one_snapshot(tmp_path: Path, aeron_dir: str, fault: int):
     journal, options = tmp_path / "journal", ("--snapshot-every", "1", "--segment-mib", "256")
-    with running(tmp_path, aeron_dir, is_recorded=False), Client(ClientConfig(aeron_dir=aeron_dir)) as client:
+    with ThreadedVenue(tmp_path, aeron_dir, is_recorded=False), Client(ClientConfig(aeron_dir=aeron_dir)) as client:
         client.call(instrument())
         rest(client, ORDERS)
         with caught_up(journal, tmp_path / "log", aeron_dir, *options) as recorder:

@@ -41,7 +41,8 @@ from seriatim.tools.commands.journal.snapshot import write_snapshot
 from tests.bus.bus_help import MID_TICKS, flow, instrument, order, send_all
 from tests.files import flip_all
 from tests.recorder.checkpoint_model import Checkpoint, replayed
-from tests.recorder.recorder_help import recording, remove_segments, running, short_segments
+from tests.recorder.recorder_help import remove_segments, short_segments
+from tests.venue import RecorderThread, ThreadedVenue
 from tests.waiting import TIMEOUT_S, wait_for
 
 ANNA, BERT, FIRM, UNNAMED, BUSY = range(1, 6)
@@ -97,7 +98,7 @@ def history(tmp_path_factory: pytest.TempPathFactory, aeron_dir: str) -> Path:
     """
     folder, rng, trade_ids = tmp_path_factory.mktemp("history"), random.Random(7), []
     for start in range(STARTS):
-        with running(folder, aeron_dir, is_recorded=False), ExitStack() as stack:
+        with ThreadedVenue(folder, aeron_dir, is_recorded=False), ExitStack() as stack:
             clients = log_on(stack, aeron_dir, is_new=not start)
             clients[ANNA].call(instrument(1 + start))
             clients[ANNA].call(instrument(2 + start))
@@ -261,7 +262,7 @@ def test_checkpoints_stay_exact_across_a_restore_beside_the_old_log_and_on_an_em
     shutil.rmtree(folder / "journal")
     restore(folder / "backup", folder / "journal")
     rng, trade_ids = random.Random(8), []
-    with running(folder, aeron_dir, is_recorded=False), ExitStack() as stack:
+    with ThreadedVenue(folder, aeron_dir, is_recorded=False), ExitStack() as stack:
         clients = log_on(stack, aeron_dir)
         clients[BERT] = stack.enter_context(Client(config_of(aeron_dir, recorder=""), name="newcomer"))
         newcomer = clients[BERT].session
@@ -276,7 +277,7 @@ def test_checkpoints_stay_exact_across_a_restore_beside_the_old_log_and_on_an_em
     with (
         EventLog(folder / "new") as new,
         EventLog(folder / "log") as whole,
-        recording(RecorderConfig(journal=folder / "journal", log=new.folder, aeron_dir=aeron_dir)),
+        RecorderThread(RecorderConfig(journal=folder / "journal", log=new.folder, aeron_dir=aeron_dir)),
     ):
         assert new.first_seq > whole.first_seq == 1
         state, expected = venue_state(new, SEQ_MAX), venue_state(whole, SEQ_MAX)
@@ -299,7 +300,7 @@ def test_average_prices_need_no_events_and_are_never_guessed(
     remove_segments(folder / "journal", 1)
     prices, expected = {}, {}
     config = RecorderConfig(journal=folder / "journal", log=folder / "new", aeron_dir=aeron_dir)
-    with recording(config), EventLog(history / "log") as log:
+    with RecorderThread(config), EventLog(history / "log") as log:
         for session in NAMES:
             *_, last = replayed(log, session)
             for order_id, live in last.orders.items():
@@ -382,7 +383,7 @@ def test_a_recorder_serves_the_checkpoint_from_which_its_log_continues(
     checkpoints, config = stored(folder / "log", BUSY), config_of(aeron_dir)
     second = sorted(checkpoints)[1]
     recorder = RecorderConfig(journal=folder / "journal", log=folder / "log", aeron_dir=aeron_dir)
-    with recording(recorder), closing(RecorderConnectionPool()) as pool:
+    with RecorderThread(recorder), closing(RecorderConnectionPool()) as pool:
         newest = query_checkpoint(config, BUSY, SEQ_MAX, pool)
         for decoded, expected in compared(history, BUSY, {newest.last_event: newest.data}):
             assert decoded == expected
@@ -403,7 +404,7 @@ def test_a_query_that_is_repeated_after_a_corrupt_chunk_returns_each_chunk_once(
 ):
     config, errors = config_of(aeron_dir), [0, 1]
     monkeypatch.setattr(replay_session, "PIECE_ROWS", 1)
-    with running(tmp_path, aeron_dir), Client(config, name="own") as client:
+    with ThreadedVenue(tmp_path, aeron_dir), Client(config, name="own") as client:
         for command in (instrument(), *map(order, range(1, 21))):
             client.call(command)
         client.poll()
@@ -418,7 +419,7 @@ def test_only_a_sessions_user_gets_its_checkpoint(tmp_path: Path, aeron_dir: str
     users = {name: User(name, name.encode() * 8, Roles.TRADE) for name in ("anna", "bert")}
     anna, bert = (config_of(aeron_dir, user=name, key=user.key) for name, user in users.items())
     with (
-        running(tmp_path, aeron_dir, key=b"venue" * 8, users=tuple(users.values())),
+        ThreadedVenue(tmp_path, aeron_dir, key=b"venue" * 8, users=tuple(users.values())),
         Client(anna, name="own") as client,
     ):
         client.call(order(1))
@@ -438,5 +439,5 @@ def test_querying_a_recorder_of_an_earlier_release_returns_an_empty_checkpoint(
 
     monkeypatch.setattr(service, "Challenge", challenge_of_schema_5)
     monkeypatch.setattr(service, "Query", service.EventsRequest)
-    with recording(RecorderConfig(journal=folder / "journal", log=folder / "log", aeron_dir=aeron_dir)):
+    with RecorderThread(RecorderConfig(journal=folder / "journal", log=folder / "log", aeron_dir=aeron_dir)):
         assert query_checkpoint(config_of(aeron_dir), ANNA, SEQ_MAX) == (0, b"")

@@ -27,7 +27,8 @@ from tests.bus.bus_help import (
     send_all,
     stamped,
 )
-from tests.recorder.recorder_help import WatchedRecorder, remove_segments, replayed_events, running, take_until
+from tests.recorder.recorder_help import WatchedRecorder, remove_segments, replayed_events, take_until
+from tests.venue import ThreadedVenue
 from tests.waiting import TIMEOUT_S
 
 SOURCES: dict[str, dict[str, str]] = {
@@ -204,7 +205,7 @@ def test_invalid_arguments_are_refused():
 
 def test_commands_can_be_followed_from_a_new_journal(tmp_path: Path, aeron_dir: str):
     with (
-        running(tmp_path, aeron_dir, is_recorded=False, tick_interval_ns=NO_IDLE_TICKS_NS),
+        ThreadedVenue(tmp_path, aeron_dir, is_recorded=False, tick_interval_ns=NO_IDLE_TICKS_NS),
         start(tmp_path, "order") as follow,
         Client(ClientConfig(aeron_dir=aeron_dir)) as client,
     ):

@@ -24,7 +24,8 @@ from seriatim.recorder.event_log.position import check_position
 from seriatim.recorder.follow import Follower, LogPosition
 from seriatim.schemas import FollowEnd
 from tests.bus.bus_help import counters, external_driver, instrument, order
-from tests.recorder.recorder_help import recording, remove_segments, running, take_until
+from tests.recorder.recorder_help import remove_segments, take_until
+from tests.venue import RecorderThread, ThreadedVenue
 from tests.waiting import TIMEOUT_S, wait_for
 
 LOCAL: dict[str, dict[str, str]] = {
@@ -45,7 +46,7 @@ def driver() -> Iterator[str]:
 def trade(folder: Path, driver: str, first_id: int, count: int) -> None:
     """Run a node for one epoch, with `count` orders."""
     with (
-        running(folder, driver, is_recorded=False),
+        ThreadedVenue(folder, driver, is_recorded=False),
         Client(ClientConfig(aeron_dir=driver, timeout_s=TIMEOUT_S)) as client,
     ):
         client.call(instrument())
@@ -104,7 +105,7 @@ def test_a_follower_ahead_of_a_restore_learns_where_the_histories_diverge(
         return stack.enter_context(seriatim.follow(**arguments(tmp_path, driver, source), **position))
 
     with ExitStack() as stack:
-        with recording(recorder_config(tmp_path, driver)):
+        with RecorderThread(recorder_config(tmp_path, driver)):
             ahead, behind = ({source: follow(source) for source in SOURCES} for _ in range(2))
             common = {source: (next(follower.objects()), follower.position)[1] for source, follower in behind.items()}
             for follower in ahead.values():
@@ -114,7 +115,7 @@ def test_a_follower_ahead_of_a_restore_learns_where_the_histories_diverge(
         shutil.copytree(folder / restored / "journal", journal)
         record(tmp_path, driver)
         end_seq = journal_end(journal)
-        with running(tmp_path, driver):
+        with ThreadedVenue(tmp_path, driver):
             for source, follower in ahead.items():
                 assert rewound_to(follower) == rewound_to(follower) == first_lost_seq, source
                 with pytest.raises(LogRewound) as rewound:
@@ -165,7 +166,7 @@ def test_a_saved_position_continues_with_the_next_object_and_only_on_its_journal
                 await anext(follower.objects())
             return follower.position
 
-    with recording(recorder_config(copied, driver)):
+    with RecorderThread(recorder_config(copied, driver)):
         for source in SOURCES:
             settings = arguments(copied, driver, source)
             with seriatim.follow(**settings) as follower:
@@ -195,7 +196,7 @@ def test_the_first_position_of_a_subscription_from_now_is_tied_to_its_history(
     wait_for(lambda: not counters(driver))
     lost, other = (Path(shutil.copytree(folder / name, tmp_path / name)) for name in ("lost", "restored"))
     settings = {"journal": lost / "journal", "config": ClientConfig(aeron_dir=driver, timeout_s=TIMEOUT_S)}
-    with running(lost, driver), seriatim.subscribe(start="now", **{source: settings[source]}) as subscription:
+    with ThreadedVenue(lost, driver), seriatim.subscribe(start="now", **{source: settings[source]}) as subscription:
         position = subscription.position
     seriatim.subscribe(start=position, journal=lost / "journal").close()
     with pytest.raises(LogRewound) as rewound:

@@ -13,7 +13,8 @@ from seriatim.journal.storage.bounds import journal_end
 from seriatim.recorder import Recorder
 from seriatim.recorder.follow import follow
 from seriatim.venue.supervisor.helpers import free_port
-from tests.recorder.recorder_help import recording, remove_segments, replayed_events, take_until
+from tests.recorder.recorder_help import remove_segments, replayed_events, take_until
+from tests.venue import RecorderThread
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = pytest.mark.system
@@ -44,8 +45,8 @@ def test_a_follower_leaves_a_recorder_whose_log_has_stalled(
     monkeypatch.setattr(Recorder, "_record_blocks", record_the_first_blocks)
     channels = [*stuck.serve, *healthy.serve]
     with (
-        recording(stuck),
-        recording(healthy),
+        RecorderThread(stuck),
+        RecorderThread(healthy),
         follow(1, "events", channel=channels, aeron_dir=aeron_dir, key=KEY, timeout_s=TIMEOUT_S) as follower,
     ):
         assert np.array_equal(take_until(follower, journal_end(journal)), replayed_events(journal))
@@ -54,8 +55,8 @@ def test_a_follower_leaves_a_recorder_whose_log_has_stalled(
 def test_a_follower_fails_over_to_the_next_recorder_without_being_polled(venue_folder: Path, aeron_dir: str):
     journal = venue_folder / "journal"
     first, second = (config(journal, venue_folder / name, aeron_dir) for name in ("first", "log"))
-    with recording(second), ExitStack() as stack:
-        with recording(first):
+    with RecorderThread(second), ExitStack() as stack:
+        with RecorderThread(first):
             follower = follow(journal_end(journal), channel=[*first.serve, *second.serve], aeron_dir=aeron_dir, key=KEY)
             stack.enter_context(follower)
         wait_for(lambda: follower._source.channel == second.serve[0] and not follower._source.is_reconnecting)
@@ -68,7 +69,7 @@ def test_a_position_is_gone_only_if_no_recorder_has_it(venue_folder: Path, aeron
     remove_segments(truncated, 2)
     late, whole = config(truncated, venue_folder / "late", aeron_dir), config(journal, venue_folder / "log", aeron_dir)
     settings = {"aeron_dir": aeron_dir, "key": KEY, "timeout_s": 60}
-    with recording(late), recording(whole):
+    with RecorderThread(late), RecorderThread(whole):
         with (
             pytest.raises(PositionGone, match="seq 1 was truncated"),
             follow(channel=[*late.serve, f"{late.serve[0]}|alias=again"], **settings) as follower,

@@ -16,8 +16,9 @@ from seriatim.recorder.event_log.commit_request import is_commit_requested
 from seriatim.recorder.event_log.reader import CommittedLog
 from seriatim.recorder.follow import follow, ring
 from tests.dataset.written_venue import OPERATOR
-from tests.recorder.recorder_help import recording, replayed_events, take_until
+from tests.recorder.recorder_help import replayed_events, take_until
 from tests.recorder.tail_venue import LosingRecorder, TailVenue
+from tests.venue import RecorderThread
 from tests.waiting import TIMEOUT_S, wait_for
 
 
@@ -123,7 +124,7 @@ def test_remote_followers_continue_exactly_after_a_lost_tail(
         monkeypatch.setattr(Recorder, "__exit__", lambda recorder, *_: recorder.close())
     source = {"content": "events", "channel": IPC, "aeron_dir": aeron_dir, "timeout_s": TIMEOUT_S}
     with ExitStack() as stack, venue.epoch():
-        with recording(venue.config):
+        with RecorderThread(venue.config):
             live = stack.enter_context(follow(**source))
             venue.trade(4)
             rows = take_until(live, venue.seq)
@@ -133,6 +134,6 @@ def test_remote_followers_continue_exactly_after_a_lost_tail(
         expected = replayed_events(venue.folder)
         assert live.position is not None
         assert live.position.event_index == 1
-        with recording(venue.config), follow(**source, after=live.position._replace(event_index=0)) as resumed:
+        with RecorderThread(venue.config), follow(**source, after=live.position._replace(event_index=0)) as resumed:
             assert np.array_equal(take_until(live, venue.seq, earlier=[rows]), expected)
             assert np.array_equal(take_until(resumed, venue.seq), expected[len(rows) - 1 :])

@@ -21,8 +21,9 @@ from seriatim.journal.storage.bounds import journal_end
 from seriatim.recorder.follow import Follower, follow, ring
 from tests.bus.bus_help import flow, instrument, order, send_all
 from tests.driver_thread import embedded_driver
-from tests.recorder.recorder_help import node_without_ticks, recording, take_until
+from tests.recorder.recorder_help import node_without_ticks, take_until
 from tests.recorder.tail_venue import TailVenue
+from tests.venue import RecorderThread
 from tests.waiting import TIMEOUT_S, wait_for
 
 NEVER_S = 10 * TIMEOUT_S
@@ -102,7 +103,7 @@ def test_a_follower_that_is_lapped_or_outlives_its_node_continues_in_the_files(t
 @pytest.mark.system
 def test_a_remote_follower_sleeps_between_heartbeats(tmp_path: Path, aeron_dir: str):
     venue = TailVenue(tmp_path, aeron_dir)
-    with recording(venue.config), follow(channel=IPC, aeron_dir=aeron_dir, timeout_s=TIMEOUT_S) as follower:
+    with RecorderThread(venue.config), follow(channel=IPC, aeron_dir=aeron_dir, timeout_s=TIMEOUT_S) as follower:
         read_when_readable(follower, venue.seq)
         with venue.epoch():
             venue.trade(1)
@@ -119,7 +120,7 @@ def test_a_query_is_woken_by_its_response(tmp_path: Path, aeron_dir: str):
         with pool.watching() as descriptors:
             return bool(select.select(descriptors, [], [], timeout_s)[0])
 
-    with recording(venue.config), closing(pool), closing(history):
+    with RecorderThread(venue.config), closing(pool), closing(history):
         wait_for(lambda: not history.poll() and history.epoch and not is_readable(0.02))
         with venue.epoch():
             venue.trade(10)
@@ -136,14 +137,14 @@ def test_a_forked_child_leaves_its_parent_s_wake_ups(tmp_path: Path, aeron_dir: 
         return subprocess.check_output(command, text=True, timeout=2 * TIMEOUT_S).splitlines()[-1]
 
     venue = TailVenue(tmp_path, aeron_dir)
-    with recording(venue.config):
+    with RecorderThread(venue.config):
         assert outcome(channel=IPC, aeron_dir=aeron_dir, timeout_s=TIMEOUT_S) == "Events True"
         assert outcome(journal=str(venue.folder)) == outcome(log=str(venue.log)) == "UsedAfterFork"
 
 
 @pytest.mark.system
 def test_a_closed_remote_follower_needs_no_garbage_collection(tmp_path: Path, aeron_dir: str):
-    with recording(TailVenue(tmp_path, aeron_dir).config), ExitStack() as stack:
+    with RecorderThread(TailVenue(tmp_path, aeron_dir).config), ExitStack() as stack:
         stack.callback(gc.enable)
         gc.disable()
         with follow(channel=IPC, aeron_dir=aeron_dir, timeout_s=TIMEOUT_S) as follower:

@@ -12,7 +12,7 @@ from seriatim.config import IPC, ClientConfig, RecorderConfig
 from seriatim.errors import FollowRefused
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.schemas import FollowEnd, Roles
-from tests.recorder.recorder_help import recording
+from tests.venue import RecorderThread
 from tests.waiting import TIMEOUT_S
 
 pytestmark = pytest.mark.system
@@ -30,7 +30,7 @@ def test_one_observer_leaves_slots_for_others_the_operator_and_queries(recorded:
     )
     next_seq = journal_end(config.journal) + 1  # a follower that leaves a backlog unread loses its slot
     slots = {"eye": 0, "ear": 0, "": 0}
-    with recording(config), ExitStack() as stack:
+    with RecorderThread(config), ExitStack() as stack:
 
         def fill(user: str, key: bytes) -> None:
             while True:

@@ -8,17 +8,16 @@ from pathlib import Path
 
 import pytest
 
-from seriatim import Node
 from seriatim.auth.users import User
 from seriatim.client import AsyncClient, Client, Link, _funds, administer
 from seriatim.client._funds import query_funds
 from seriatim.client._statement import query_statement
-from seriatim.config import IPC, ClientConfig, NodeConfig, RecorderConfig
+from seriatim.config import IPC, ClientConfig
 from seriatim.engine import Asset, Balance, Deposit, Funds, SetFees, Withdraw, tenant_owner
 from seriatim.errors import Disconnected, FollowRefused, NoRecorder
 from seriatim.recorder.replay import session
 from seriatim.schemas import FollowEnd, Roles
-from tests.recorder.recorder_help import recording, running
+from tests.venue import ThreadedVenue
 from tests.waiting import TIMEOUT_S
 
 ROLES = {
@@ -46,7 +45,7 @@ def venue(tmp_path: Path, aeron_dir: str) -> Iterator[ClientConfig]:
     """The operator's settings for a venue in which each of `OWNERS` has a wallet, rates and a withdrawal."""
     users = tuple(User(name, name.encode(), roles) for name, roles in ROLES.items())
     config = ClientConfig(aeron_dir=aeron_dir, key=b"venue", recorder=IPC, timeout_s=TIMEOUT_S)
-    with running(tmp_path, aeron_dir, key=b"venue", users=users), Client(config) as operator:
+    with ThreadedVenue(tmp_path, aeron_dir, key=b"venue", users=users), Client(config) as operator:
         administer(operator, Asset("ETH", 18))
         for number, owner in enumerate(OWNERS, 1):
             administer(operator, Deposit("in", number, owner, "ETH", AMOUNT))
@@ -104,7 +103,7 @@ def test_a_missing_logon_or_recorder_is_an_error(tmp_path: Path, aeron_dir: str)
     config = ClientConfig(aeron_dir=aeron_dir)
     with pytest.raises(Disconnected, match="connect"):
         Client(config).balances()
-    with running(tmp_path, aeron_dir, is_recorded=False), Client(config) as client, pytest.raises(NoRecorder):
+    with ThreadedVenue(tmp_path, aeron_dir, is_recorded=False), Client(config) as client, pytest.raises(NoRecorder):
         client.balances()
 
 
@@ -119,11 +118,9 @@ def test_an_older_recorder_is_an_error(venue: ClientConfig, monkeypatch: pytest.
 @pytest.mark.system
 @pytest.mark.parametrize("durability", ["fsync", "relaxed"])
 def test_balances_include_another_sessions_acknowledged_deposit(tmp_path: Path, aeron_dir: str, durability: str):
-    settings = {"journal": tmp_path / "journal", "aeron_dir": aeron_dir}
     config = ClientConfig(aeron_dir=aeron_dir, recorder=IPC, timeout_s=TIMEOUT_S)
     with (
-        Node(NodeConfig(own_driver=False, durability=durability, **settings)),
-        recording(RecorderConfig(log=tmp_path / "log", **settings)),
+        ThreadedVenue(tmp_path, aeron_dir, node={"durability": durability}),
         Client(config) as bank,
         Client(config) as client,
     ):

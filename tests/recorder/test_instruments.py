@@ -13,7 +13,7 @@ from seriatim.engine import LISTING, Instrument, ListingStatus
 from seriatim.errors import FollowRefused, NoRecorder
 from seriatim.schemas import FollowEnd, Roles, TradingPhase
 from tests.bus.bus_help import instrument
-from tests.recorder.recorder_help import running
+from tests.venue import ThreadedVenue
 
 
 @pytest.mark.system
@@ -21,7 +21,7 @@ def test_any_user_gets_all_instruments_including_one_just_defined(tmp_path: Path
     users = (User("desk", b"desk's", Roles.TRADE),)
     trader_config = ClientConfig(aeron_dir=aeron_dir, recorder=IPC, user="desk", key=b"desk's")
     with (
-        running(tmp_path, aeron_dir, key=b"venue", users=users),
+        ThreadedVenue(tmp_path, aeron_dir, key=b"venue", users=users),
         Client(ClientConfig(aeron_dir=aeron_dir, key=b"venue")) as operator,
     ):
         assert instruments(trader_config).tolist() == []
@@ -43,7 +43,7 @@ def test_any_user_gets_all_instruments_including_one_just_defined(tmp_path: Path
 @pytest.mark.system
 def test_instruments_spanning_several_messages_arrive_complete(tmp_path: Path, aeron_dir: str):
     count = 5_000
-    with running(tmp_path, aeron_dir), Client(ClientConfig(aeron_dir=aeron_dir, recorder=IPC)) as operator:
+    with ThreadedVenue(tmp_path, aeron_dir), Client(ClientConfig(aeron_dir=aeron_dir, recorder=IPC)) as operator:
         for number in range(1, count + 1):
             operator.submit(instrument(number))
         operator.wait_all()

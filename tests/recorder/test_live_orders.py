@@ -15,7 +15,7 @@ from seriatim.engine import NO_PRICE, BustTrade, NewOrder, ReduceOrder, ReplaceO
 from seriatim.errors import FollowRefused, NoAnswer, NoRecorder
 from seriatim.schemas import FollowEnd, OrdType, Roles, Side
 from tests.bus.bus_help import instrument, order
-from tests.recorder.recorder_help import running
+from tests.venue import ThreadedVenue
 
 COMPARED_COLUMNS = ["cl_ord_id", "side", "price", "stop_price", "quantity", "filled", "average_price"]
 
@@ -26,7 +26,7 @@ def rows(orders: np.ndarray) -> list[tuple[Any, ...]]:
 
 
 def test_a_client_gets_its_live_orders_as_the_venue_has_them(tmp_path: Path, aeron_dir: str):
-    with running(tmp_path, aeron_dir):
+    with ThreadedVenue(tmp_path, aeron_dir):
         config = ClientConfig(aeron_dir=aeron_dir, recorder=IPC)
         with Client(config) as maker, Client(config) as taker:
             assert maker.orders().orders.tolist() == []
@@ -54,7 +54,7 @@ def test_a_client_gets_its_live_orders_as_the_venue_has_them(tmp_path: Path, aer
 @pytest.mark.system
 def test_a_query_includes_every_order_that_the_client_has_seen_accepted(tmp_path: Path, aeron_dir: str):
     """The recorder waits until it has caught up with the client."""
-    with running(tmp_path, aeron_dir), Client(ClientConfig(aeron_dir=aeron_dir, recorder=IPC)) as client:
+    with ThreadedVenue(tmp_path, aeron_dir), Client(ClientConfig(aeron_dir=aeron_dir, recorder=IPC)) as client:
         client.call(instrument())
         for cl_ord_id in range(1, 30):
             client.call(order(cl_ord_id))
@@ -63,7 +63,7 @@ def test_a_query_includes_every_order_that_the_client_has_seen_accepted(tmp_path
 
 @pytest.mark.system
 def test_orders_spanning_several_messages_arrive_complete(tmp_path: Path, aeron_dir: str):
-    with running(tmp_path, aeron_dir), Client(ClientConfig(aeron_dir=aeron_dir, recorder=IPC)) as client:
+    with ThreadedVenue(tmp_path, aeron_dir), Client(ClientConfig(aeron_dir=aeron_dir, recorder=IPC)) as client:
         client.call(instrument())
         for cl_ord_id in range(1, 6_001):
             client.submit(order(cl_ord_id))
@@ -72,7 +72,7 @@ def test_orders_spanning_several_messages_arrive_complete(tmp_path: Path, aeron_
 
 
 def test_an_orders_query_without_a_recorder_raises(tmp_path: Path, aeron_dir: str):
-    with running(tmp_path, aeron_dir, is_recorded=False):
+    with ThreadedVenue(tmp_path, aeron_dir, is_recorded=False):
         for recorder in ("", IPC):
             config = ClientConfig(aeron_dir=aeron_dir, recorder=recorder)
             with Client(config) as client:
@@ -85,7 +85,7 @@ def test_an_orders_query_without_a_recorder_raises(tmp_path: Path, aeron_dir: st
 def test_a_user_cannot_query_another_users_orders(tmp_path: Path, aeron_dir: str):
     users = User("desk", b"desk's", Roles.TRADE), User("rival", b"rival's", Roles.TRADE | Roles.OBSERVE)
     with (
-        running(tmp_path, aeron_dir, key=b"venue", users=users),
+        ThreadedVenue(tmp_path, aeron_dir, key=b"venue", users=users),
         Client(ClientConfig(aeron_dir=aeron_dir, recorder=IPC, user="desk", key=b"desk's")) as desk,
     ):
         assert len(desk.orders().orders) == 0

@@ -33,7 +33,8 @@ from seriatim.sequencer.settings import venue_settings
 from seriatim.venue.supervisor.helpers import free_port, freeze
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, counters, flow, instrument, order, send_all
-from tests.recorder.recorder_help import WatchedRecorder, node_without_ticks, record_once, recording, running
+from tests.recorder.recorder_help import WatchedRecorder, node_without_ticks, record_once
+from tests.venue import RecorderThread, ThreadedVenue
 from tests.waiting import TIMEOUT_S, wait_for
 
 ORDERS = 60
@@ -159,7 +160,7 @@ def poll_events(client: Client, count: int) -> np.ndarray:
 def test_the_log_returns_the_events_that_the_session_received(tmp_path: Path, aeron_dir: str):
     """Covers both sides of trades, a self-trade, and busts by the maker and by others. Flags are not compared."""
     log = tmp_path / "log"
-    with running(tmp_path, aeron_dir):
+    with ThreadedVenue(tmp_path, aeron_dir):
         config = ClientConfig(aeron_dir=aeron_dir)
         with Client(config) as first, Client(config) as second, Client(config) as operator:
             clients = first, second, operator
@@ -198,7 +199,7 @@ def test_the_log_returns_the_events_that_the_session_received(tmp_path: Path, ae
 
 
 def test_a_client_that_passes_its_last_event_gets_the_later_ones(tmp_path: Path, aeron_dir: str):
-    with running(tmp_path, aeron_dir):
+    with ThreadedVenue(tmp_path, aeron_dir):
         config = ClientConfig(aeron_dir=aeron_dir, recorder=IPC)
         with Client(config) as taker:
             with Client(config) as maker:
@@ -222,7 +223,7 @@ def test_a_client_that_passes_its_last_event_gets_the_later_ones(tmp_path: Path,
 
 
 def test_a_call_returns_its_own_events_first_and_last_event_waits_for_the_others(tmp_path: Path, aeron_dir: str):
-    with running(tmp_path, aeron_dir, is_recorded=False):
+    with ThreadedVenue(tmp_path, aeron_dir, is_recorded=False):
         config = ClientConfig(aeron_dir=aeron_dir)
         with Client(config) as maker, Client(config) as taker:
             maker.call(instrument())
@@ -248,7 +249,7 @@ def test_events_that_a_recorder_refuses_are_reported_as_missed(
 ):
     session, last_event = rest_orders(venue)
     config = RecorderConfig(journal=venue.journal, log=tmp_path / "log", aeron_dir=venue.aeron_dir, key=b"another")
-    with recording(config), Client(venue.client_config(recorder=IPC), session=session, last_event=0) as maker:
+    with RecorderThread(config), Client(venue.client_config(recorder=IPC), session=session, last_event=0) as maker:
         [row] = poll_events(maker, 1)
         assert (row["quantity"], row["reason"], maker.last_event.number) == (
             last_event,
@@ -265,7 +266,7 @@ def test_a_user_can_read_its_own_events_but_not_another_users(tmp_path: Path, ae
     def client(user: str, **options: Any) -> Client:
         return Client(ClientConfig(aeron_dir=aeron_dir, user=user, key=keys[user], recorder=IPC), **options)
 
-    with running(tmp_path, aeron_dir, key=keys[""], users=users), client("") as operator:
+    with ThreadedVenue(tmp_path, aeron_dir, key=keys[""], users=users), client("") as operator:
         operator.call(instrument())
         with client("desk") as desk:
             desk.call(order(1, Side.SELL, 100, 1))
@@ -280,7 +281,7 @@ def test_a_gateway_reads_the_missed_events_of_the_users_it_acts_for(tmp_path: Pa
     keys = {"": b"venue", "desk": b"desk's", "fix": b"gateway's"}
     users = User("desk", keys["desk"], Roles.TRADE), User("fix", keys["fix"], Roles.TRADE | Roles.GATEWAY)
     configs = {name: ClientConfig(aeron_dir=aeron_dir, user=name, key=key, recorder=IPC) for name, key in keys.items()}
-    with running(tmp_path, aeron_dir, key=keys[""], users=users), Client(configs[""]) as operator:
+    with ThreadedVenue(tmp_path, aeron_dir, key=keys[""], users=users), Client(configs[""]) as operator:
         operator.call(instrument())
         with Client(configs["desk"], name="one") as desk:
             desk.call(order(1, Side.SELL, 100, 1))
@@ -292,7 +293,7 @@ def test_a_gateway_reads_the_missed_events_of_the_users_it_acts_for(tmp_path: Pa
 
 
 def test_a_drop_copy_session_is_notified_of_missed_copies(tmp_path: Path, aeron_dir: str):
-    with running(tmp_path, aeron_dir, is_recorded=False):
+    with ThreadedVenue(tmp_path, aeron_dir, is_recorded=False):
         config = ClientConfig(aeron_dir=aeron_dir)
         with Client(config) as desk, Client(config) as drop_copy:
             desk.call(instrument())
@@ -445,14 +446,16 @@ def test_a_client_tries_the_next_recorder_if_the_first_has_truncated_its_events(
     channels = tuple(f"aeron:udp?endpoint=127.0.0.1:{free_port()}" for _ in range(2))
     config = ClientConfig(aeron_dir=aeron_dir, key=b"venue", recorders=channels, timeout_s=TIMEOUT_S)
     shared: dict[str, Any] = {"journal": tmp_path / "journal", "aeron_dir": aeron_dir, "key": config.key}
-    with running(tmp_path, aeron_dir, is_recorded=False, key=config.key), ExitStack() as stack:
+    with ThreadedVenue(tmp_path, aeron_dir, is_recorded=False, key=config.key), ExitStack() as stack:
         with Client(config) as maker, Client(config) as other:
             session, first = maker.session, maker.call(instrument())
             for part in np.array_split(flow(1, 15_000), 15):  # a large block would get a large segment
                 send_all(other, part)
         for number, channel in enumerate(channels):
             log = tmp_path / f"log-{number}"
-            stack.enter_context(recording(RecorderConfig(log=log, serve=(channel,), segment_bytes=1 << 20, **shared)))
+            stack.enter_context(
+                RecorderThread(RecorderConfig(log=log, serve=(channel,), segment_bytes=1 << 20, **shared))
+            )
         for number, expected in enumerate((first["kind"][0], EventKind.EVENTS_MISSED)):
             log = tmp_path / f"log-{number}"
             wait_for(lambda log=log: len(segments(log)) > 1)

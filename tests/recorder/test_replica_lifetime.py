@@ -14,7 +14,8 @@ from seriatim.journal import JournalReader
 from seriatim.recorder.replica import RecordingReplica
 from seriatim.sequencer.replica import Replica
 from tests.bus.bus_help import instrument
-from tests.recorder.recorder_help import replayed_events, running
+from tests.recorder.recorder_help import replayed_events
+from tests.venue import ThreadedVenue
 from tests.waiting import TIMEOUT_S
 
 
@@ -27,7 +28,7 @@ def test_a_closed_replica_raises():
 
 
 def test_recorded_events_outlive_later_calls_and_their_replica(tmp_path: Path, aeron_dir: str):
-    with running(tmp_path, aeron_dir, is_recorded=False), Client(ClientConfig(aeron_dir=aeron_dir)) as client:
+    with ThreadedVenue(tmp_path, aeron_dir, is_recorded=False), Client(ClientConfig(aeron_dir=aeron_dir)) as client:
         for number in (1, 2, 3):
             client.call(instrument(number, f"TREE{number}"))
     with RecordingReplica() as replica, JournalReader(tmp_path / "journal") as reader:

@@ -18,8 +18,9 @@ from seriatim.recorder.follow.bus import VenueBus
 from seriatim.recorder.follow.bus_request import BusRequest
 from seriatim.schemas import Roles
 from tests.bus.bus_help import external_driver
-from tests.recorder.recorder_help import recorder_counters, running
+from tests.recorder.recorder_help import recorder_counters
 from tests.recorder.subscriber_help import echoing, take
+from tests.venue import ThreadedVenue
 from tests.waiting import TIMEOUT_S, wait_for
 
 KEY = b"k" * 32
@@ -28,7 +29,10 @@ ALICE = User("alice", b"a" * 32, Roles.PUBLISH)
 
 @pytest.fixture(scope="module")
 def operator(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ClientConfig]:
-    with external_driver() as aeron_dir, running(tmp_path_factory.mktemp("bus"), aeron_dir, key=KEY, users=(ALICE,)):
+    with (
+        external_driver() as aeron_dir,
+        ThreadedVenue(tmp_path_factory.mktemp("bus"), aeron_dir, key=KEY, users=(ALICE,)),
+    ):
         config = ClientConfig(aeron_dir=aeron_dir, key=KEY, timeout_s=TIMEOUT_S)
         with echoing(config):
             yield config
@@ -140,7 +144,7 @@ def test_a_publisher_is_served_nothing_but_its_own_replies(alice: ClientConfig, 
 
 def test_only_a_repeated_request_needs_a_recorder(tmp_path: Path, aeron_dir: str):
     with (
-        running(tmp_path, aeron_dir, is_recorded=False),
+        ThreadedVenue(tmp_path, aeron_dir, is_recorded=False),
         Client(ClientConfig(aeron_dir=aeron_dir, recorder="")) as client,
     ):
         with pytest.raises(NoAnswer, match="check that a service runs"):

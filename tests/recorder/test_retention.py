@@ -55,7 +55,6 @@ from tests.recorder.recorder_help import (
     make_journal,
     record_once,
     recorder_counters,
-    recording,
     replayed_events,
     run_journal,
     short_segments,
@@ -63,6 +62,7 @@ from tests.recorder.recorder_help import (
 )
 from tests.sinks.sink_thread import sink_thread
 from tests.small_disk import on_a_small_disk
+from tests.venue import RecorderThread
 from tests.waiting import TIMEOUT_S, wait_for
 
 log = Log("seriatim.test")
@@ -187,7 +187,7 @@ def test_top_and_the_metrics_name_the_holders(venue_folder: Path):
     archive.mkdir()
     (archive / "thesis.txt").touch()
     config = RecorderConfig(**settings(venue_folder, keep_bytes=0, archive=archive))
-    with LogClaim(folder, "ledger") as claim, recording(config):
+    with LogClaim(folder, "ledger") as claim, RecorderThread(config):
         claim.advance(first_seqs[1])
         activity = Activity(config.aeron_dir)
         held = {"ledger": sum(sizes[1:-2]), "archive": sum(sizes[:-2])}
@@ -252,7 +252,7 @@ def test_a_new_snapshot_removes_abandoned_snapshot_files(venue_folder: Path):
 def test_a_recorder_closes_the_segments_that_it_removes(venue_folder: Path, aeron_dir: str):
     first_seqs, folder = record(venue_folder), venue_folder / "small"
     config = RecorderConfig(**settings(venue_folder, keep_bytes=0, aeron_dir=aeron_dir))
-    with LogClaim(folder, "ledger") as claim, recording(config):
+    with LogClaim(folder, "ledger") as claim, RecorderThread(config):
         with follow(1, "events", channel=IPC, aeron_dir=aeron_dir, timeout_s=TIMEOUT_S) as follower:
             take_until(follower, first_seqs[-1])
         wait_for(lambda: recorder_counters(aeron_dir)["followers"] == 0)

@@ -30,7 +30,8 @@ from seriatim.tools.commands.journal.restore import restore
 from seriatim.tools.commands.journal.snapshot import write_snapshot
 from tests.bus.bus_help import flow, instrument, send_all
 from tests.recorder import service_records as records
-from tests.recorder.recorder_help import node_without_ticks, run_journal, running, short_segments
+from tests.recorder.recorder_help import node_without_ticks, run_journal, short_segments
+from tests.venue import ThreadedVenue
 from tests.waiting import wait_for
 
 pytestmark = pytest.mark.system
@@ -104,7 +105,7 @@ def claimed(journal: Path) -> list[list[str]]:
 def test_the_table_is_kept_beside_the_log_and_replaced_only_for_a_starting_copy(tmp_path: Path, aeron_dir: str):
     folder = tmp_path / "log"
     assert local_table(folder) == ServiceTable()
-    with running(tmp_path, aeron_dir), Client(ClientConfig(aeron_dir=aeron_dir), name="service:x") as service:
+    with ThreadedVenue(tmp_path, aeron_dir), Client(ClientConfig(aeron_dir=aeron_dir), name="service:x") as service:
         seq = records.start(service)
         wait_for(lambda: [entry.start_seq for entry in local_table(folder).entries] == [seq])
         state_seq = records.store_state(service)

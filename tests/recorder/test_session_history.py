@@ -31,7 +31,8 @@ from seriatim.tools.commands.journal.snapshot import write_snapshot
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, order
 from tests.files import flip_all
-from tests.recorder.recorder_help import WatchedRecorder, node_without_ticks, record_once, recording, running
+from tests.recorder.recorder_help import WatchedRecorder, node_without_ticks, record_once
+from tests.venue import RecorderThread, ThreadedVenue
 from tests.waiting import TIMEOUT_S, wait_for
 
 COMMAND_HEADER = struct.Struct("<QII")
@@ -155,7 +156,7 @@ def test_a_pool_outlasts_a_restart_of_its_recorder(tmp_path: Path, aeron_dir: st
 def test_a_query_fails_if_the_row_sizes_differ(tmp_path: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr("seriatim.client._session_orders.LIVE_ORDER", np.dtype("V8"))
     with (
-        running(tmp_path, aeron_dir),
+        ThreadedVenue(tmp_path, aeron_dir),
         Client(ClientConfig(aeron_dir=aeron_dir, recorder=IPC)) as client,
         pytest.raises(FollowRefused) as refused,
     ):
@@ -263,7 +264,7 @@ def test_a_history_query_without_permission_or_recorder_raises(tmp_path: Path, a
     users = User("desk", b"desk's", Roles.TRADE), User("rival", b"rival's", Roles.TRADE | Roles.OBSERVE)
     rival = ClientConfig(user="rival", key=b"rival's", aeron_dir=aeron_dir, recorder=IPC)
     with (
-        running(tmp_path, aeron_dir, key=b"venue", users=users),
+        ThreadedVenue(tmp_path, aeron_dir, key=b"venue", users=users),
         Client(ClientConfig(user="desk", key=b"desk's", aeron_dir=aeron_dir)) as desk,
     ):
         desk.call(order(1))
@@ -290,5 +291,5 @@ def test_a_response_is_exempt_from_the_followers_rate_limit(
     monkeypatch.setattr(
         "seriatim.recorder.replay.session.SendQuota", lambda _, stalled_s: SendQuota(bytes_per_s, stalled_s)
     )
-    with recording(RecorderConfig(**source)):
+    with RecorderThread(RecorderConfig(**source)):
         read(ClientConfig(aeron_dir=aeron_dir, recorder=IPC, timeout_s=TIMEOUT_S), 1, 1, last)

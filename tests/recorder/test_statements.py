@@ -29,8 +29,9 @@ from tests.dataset import written_venue
 from tests.dataset.table_checks import rows_of
 from tests.files import flip_all
 from tests.previous_release import PREVIOUS
-from tests.recorder.recorder_help import recording, remove_segments, short_segments
+from tests.recorder.recorder_help import remove_segments, short_segments
 from tests.sinks.funded_venue import LABEL, OWNERS, FundedVenue
+from tests.venue import RecorderThread
 from tests.waiting import TIMEOUT_S
 
 Query = Callable[..., StatementPage]
@@ -44,7 +45,7 @@ def serving(journal: Path, aeron_dir: str, *, may_scan: bool = False) -> Iterato
     settings: dict[str, Any] = {"aeron_dir": aeron_dir, "key": b"venue"}
     with (
         patch.object(StatementReader, "_scan_record", autospec=True, side_effect=StatementReader._scan_record) as scan,
-        recording(RecorderConfig(journal=journal, log=journal.with_name("log"), **settings)),
+        RecorderThread(RecorderConfig(journal=journal, log=journal.with_name("log"), **settings)),
         closing(RecorderConnectionPool()) as pool,
     ):
         yield partial(query_statement, ClientConfig(recorder=IPC, timeout_s=TIMEOUT_S, **settings), pool)

@@ -23,8 +23,9 @@ from seriatim.recorder.follow.bus import VenueBus
 from seriatim.recorder.follow.bus_request import BusRequest
 from seriatim.recorder.follow.subscription import follow_bus
 from tests.bus.bus_help import external_driver, instrument
-from tests.recorder.recorder_help import record_once, recording, remove_segments, running
+from tests.recorder.recorder_help import record_once, remove_segments
 from tests.recorder.subscriber_help import payloads, take
+from tests.venue import RecorderThread, ThreadedVenue
 from tests.waiting import TIMEOUT_S, wait_for
 
 
@@ -42,7 +43,7 @@ def venue(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Venue]:
     folder = tmp_path_factory.mktemp("bus")
     with (
         external_driver() as aeron_dir,
-        running(folder, aeron_dir),
+        ThreadedVenue(folder, aeron_dir),
         Client(ClientConfig(aeron_dir=aeron_dir, timeout_s=TIMEOUT_S)) as client,
     ):
         client.call(instrument())
@@ -172,7 +173,7 @@ def test_a_burst_of_the_largest_payloads_outruns_ring_and_stream(venue: Venue, s
 
 def test_now_excludes_what_a_lagging_recorder_has_yet_to_record(tmp_path: Path, aeron_dir: str):
     config, journal, log = ClientConfig(aeron_dir=aeron_dir), tmp_path / "journal", tmp_path / "log"
-    with running(tmp_path, aeron_dir, is_recorded=False), Client(config) as client:
+    with ThreadedVenue(tmp_path, aeron_dir, is_recorded=False), Client(config) as client:
         record_once(journal, log)
         client.publish("news", b"old")
         with patch.dict("os.environ", AERON_DIR=str(tmp_path / "none")), pytest.raises(ConfigError, match="may lag"):
@@ -183,7 +184,7 @@ def test_now_excludes_what_a_lagging_recorder_has_yet_to_record(tmp_path: Path, 
             subscribe(start="now", log=log, journal=journal) as by_journal,
         ):
             client.publish("news", b"new")
-            with recording(RecorderConfig(journal=journal, log=log, aeron_dir=aeron_dir)):
+            with RecorderThread(RecorderConfig(journal=journal, log=log, aeron_dir=aeron_dir)):
                 assert payloads(by_node, 1) == payloads(by_journal, 1) == [b"new"]
 
 

@@ -1,28 +1,25 @@
 """A user with the role `topics` publishes and reads what is listed for it, and learns nothing else."""
 
-import queue
-import threading
 from collections.abc import Iterator
-from contextlib import contextmanager
 from dataclasses import replace
 from decimal import Decimal
+from functools import partial
 from pathlib import Path
 
 import numpy as np
 import pytest
 
-from seriatim import Client, ClientConfig, Node, NodeConfig, subscribe
+from seriatim import Client, ClientConfig, subscribe
 from seriatim._core import bus
 from seriatim.auth.users import User
-from seriatim.config import RecorderConfig
 from seriatim.engine import Instrument, NewOrder, Side
 from seriatim.errors import CommandRejected, FollowRefused
-from seriatim.recorder import Recorder
 from seriatim.recorder.follow.bus import BusFollower, VenueBus
 from seriatim.recorder.follow.bus_request import BusRequest
 from seriatim.schemas import Administered, ManageService, Publish, Roles, ServiceAction, ServiceMark, ServiceState
 from tests.bus.bus_help import external_driver
 from tests.recorder.subscriber_help import echoing, payloads
+from tests.venue import ThreadedVenue
 from tests.waiting import TIMEOUT_S
 
 pytestmark = pytest.mark.system
@@ -32,50 +29,28 @@ ANN = User("ann", b"a" * 32, Roles.TOPICS, publish_topics=["echo", "out.*"], rea
 BOB = User("bob", b"b" * 32, Roles.PUBLISH | Roles.TRADE)
 
 
-class Venue:
-    """A node and its recorder, whose user `ann` can be changed."""
+class TopicVenue(ThreadedVenue):
+    """A venue whose user `ann` can be changed."""
 
-    def __init__(self, node: Node, recorder: Recorder) -> None:
-        self.node, self.recorder, self.reloads = node, recorder, queue.Queue()
-        self.operator = ClientConfig(aeron_dir=node.config.aeron_dir, key=KEY, timeout_s=TIMEOUT_S)
+    def __init__(self, folder: Path, aeron_dir: str, ann: User = ANN) -> None:
+        super().__init__(folder, aeron_dir, key=KEY, users=(ann, BOB))
+        self.operator = ClientConfig(aeron_dir=aeron_dir, key=KEY, timeout_s=TIMEOUT_S)
         self.ann, self.bob = (replace(self.operator, user=user.name, key=user.key) for user in (ANN, BOB))
-        self.stopped = threading.Event()
-
-    def between_cycles(self) -> bool:
-        if not self.reloads.empty():
-            self.recorder.reload(replace(self.recorder.config, users=self.reloads.get()))
-            self.reloads.task_done()
-        return self.stopped.is_set()
 
     def change_ann(self, **fields) -> None:
-        self.node.reload(replace(self.node.config, users=(users := (replace(ANN, **fields), BOB))))
-        self.reloads.put(users)
-        self.reloads.join()
-
-
-@contextmanager
-def running(folder: Path, aeron_dir: str, ann: User = ANN) -> Iterator[Venue]:
-    settings = {"journal": folder / "journal", "aeron_dir": aeron_dir, "key": KEY, "users": (ann, BOB)}
-    with (
-        Node(NodeConfig(own_driver=False, segment_bytes=2 << 20, **settings)) as node,
-        Recorder(RecorderConfig(log=folder / "log", **settings)) as recorder,
-    ):
-        venue = Venue(node, recorder)
-        (thread := threading.Thread(target=recorder.run, args=(venue.between_cycles,), daemon=True)).start()
-        try:
-            yield venue
-        finally:
-            venue.stopped.set()
-            thread.join()
+        users, recorder = (replace(ANN, **fields), BOB), self.recorder_thread.recorder
+        self.node.reload(replace(self.node.config, users=users))
+        reload = partial(recorder.reload, replace(recorder.config, users=users))
+        self.recorder_thread.between_cycles(reload).result(TIMEOUT_S)
 
 
 @pytest.fixture
-def venue(tmp_path: Path) -> Iterator[Venue]:
-    with external_driver() as aeron_dir, running(tmp_path, aeron_dir) as running_venue:
+def venue(tmp_path: Path) -> Iterator[TopicVenue]:
+    with external_driver() as aeron_dir, TopicVenue(tmp_path, aeron_dir) as running_venue:
         yield running_venue
 
 
-def test_a_reload_changes_what_a_logon_may_publish_and_a_rejected_key_is_free(venue: Venue):
+def test_a_reload_changes_what_a_logon_may_publish_and_a_rejected_key_is_free(venue: TopicVenue):
     with Client(venue.ann) as ann:
         ann.publish("out.1", b"")
         with pytest.raises(CommandRejected, match="publish-topics"):
@@ -88,19 +63,19 @@ def test_a_reload_changes_what_a_logon_may_publish_and_a_rejected_key_is_free(ve
 
 def test_a_restart_keeps_the_listed_rights_and_no_others(tmp_path: Path, aeron_dir: str):
     for allowed, other in ("a", "b"), ("b", "a"):
-        with running(tmp_path, aeron_dir, replace(ANN, publish_topics=[allowed])) as venue, Client(venue.ann) as ann:
+        with TopicVenue(tmp_path, aeron_dir, replace(ANN, publish_topics=[allowed])) as venue, Client(venue.ann) as ann:
             ann.publish(allowed, b"")
             with pytest.raises(CommandRejected):
                 ann.publish(other, b"")
 
 
-def test_a_request_gets_its_reply_from_the_node_and_again_from_the_recorder(venue: Venue):
+def test_a_request_gets_its_reply_from_the_node_and_again_from_the_recorder(venue: TopicVenue):
     with echoing(venue.operator), Client(venue.ann) as ann:
         reply = ann.request("echo", b"once", key="k")
         assert ann.request("echo", b"once", key="k") == reply
 
 
-def test_a_subscription_gets_its_topics_until_one_is_withdrawn(venue: Venue):
+def test_a_subscription_gets_its_topics_until_one_is_withdrawn(venue: TopicVenue):
     with (
         Client(venue.bob) as bob,
         subscribe("in", start="now", config=venue.ann) as kept,
@@ -118,7 +93,7 @@ def test_a_subscription_gets_its_topics_until_one_is_withdrawn(venue: Venue):
         assert payloads(kept, 1) == [b"later"]
 
 
-def test_anything_more_is_refused(venue: Venue):
+def test_anything_more_is_refused(venue: TopicVenue):
     many = tuple(f"news.{number:050}" for number in range(20))
     with Client(venue.bob, name="service:other") as bob:
         for config, wanted in (
@@ -150,7 +125,7 @@ def read_through(follower: BusFollower, seq: int) -> tuple[np.ndarray, bytes]:
 
 
 @pytest.mark.parametrize("knows_session", [False, True])
-def test_a_private_stream_has_only_what_a_service_needs(venue: Venue, knows_session: bool):
+def test_a_private_stream_has_only_what_a_service_needs(venue: TopicVenue, knows_session: bool):
     def send(client: Client, command: bytes) -> int:
         return int(client.call(command)["seq"][0])
 

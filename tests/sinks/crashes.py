@@ -197,7 +197,7 @@ def _kill(
 
 def _await_log(deployment: Deployment, log: Path) -> None:
     """Wait until the recorder has caught up."""
-    with deployment.node.client() as client, EventLog(log) as events:
+    with deployment.operator() as client, EventLog(log) as events:
         last_seq = int(administer(client, instrument())["seq"][0])
         wait_for(lambda: events.next_seq > last_seq)
 

@@ -6,21 +6,20 @@ import random
 import ssl
 import time
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Protocol
 
 from seriatim.config import IPC
 from seriatim.tools.network.namespaces import Network
 from seriatim.tools.network.switch import ALL_UDP, PacketFault
-from seriatim.tools.testing import NodeProcess
-from seriatim.tools.testing.node_process import LIVENESS_S, OPTIONS
+from seriatim.tools.testing.node_process import LIVENESS_S
 from seriatim.venue.supervisor.driver import SupervisedDriver
 from seriatim.venue.supervisor.services import SMALL_LOG, GatewayProcess
-from seriatim.venue.supervisor.venue import SupervisedVenue
 from tests.gateways.deployment import Deployment, self_signed
 from tests.gateways.http_venue import write_http_config
 from tests.gateways.networks import DESK, DESK_HOST, VENUE
+from tests.venue import Venue
 
 INGRESS, RECORDER = (f"aeron:udp?endpoint={VENUE}:{port}" for port in (9301, 9302))
 CUT, DEGRADED, RESET = PacketFault(lost=1.0), PacketFault(lost=0.2, delay_s=0.01, swapped=0.2), PacketFault(reset=1.0)
@@ -71,32 +70,25 @@ def split_venue(folder: Path, network: Network) -> Iterator[tuple[Deployment, ss
     it with the TLS context for that gateway's clients.
     """
     allow_remote = "--listen-beyond-loopback"
-    with ExitStack() as stack:
-        node = stack.enter_context(NodeProcess(folder, options=(*OPTIONS, "--ingress", INGRESS, allow_remote)))
-        assert node.venue is not None
-        key = str(node.venue.key_file)
-        venue = stack.enter_context(SupervisedVenue(folder, node.venue.aeron_dir))
-        [recorder] = venue.add_recorders(
-            *SMALL_LOG, "--serve", IPC, "--serve", RECORDER, allow_remote, "--key-file", key
-        )
-        self_signed(folder, "gateway", DESK)
-        config = write_http_config(
-            folder,
-            f"""
-            listen-beyond-loopback = true
-            tls = {{ certificate = "gateway.pem", key = "gateway.key" }}
-            [venue]
-            ingress = "{INGRESS}"
-            egress = "aeron:udp?endpoint={DESK}:0"
-            recorder = "{RECORDER}"
-            key-file = "{key}"
-            """,
-        )
-        launcher = network.launcher(DESK_HOST)
-        driver = venue.add("desk's driver", SupervisedDriver(liveness_s=LIVENESS_S), launcher)
-        gateway = GatewayProcess(driver.aeron_dir, "--config", str(config), protocol="http", host=DESK)
-        venue.add("http", gateway, launcher)
-        venue.start()
-        deployment = Deployment(node, gateway, recorder)
-        deployment.define(1, "OAK")
-        yield deployment, ssl.create_default_context(cafile=folder / "gateway.pem")
+    node = "--segment-mib", "4", "--ingress", INGRESS, allow_remote
+    recorder = *SMALL_LOG, "--serve", IPC, "--serve", RECORDER, allow_remote
+    venue = Venue(folder, node=node, recorder=recorder, separate_driver=True, liveness_s=LIVENESS_S)
+    self_signed(folder, "gateway", DESK)
+    config = write_http_config(
+        folder,
+        f"""
+        listen-beyond-loopback = true
+        tls = {{ certificate = "gateway.pem", key = "gateway.key" }}
+        [venue]
+        ingress = "{INGRESS}"
+        egress = "aeron:udp?endpoint={DESK}:0"
+        recorder = "{RECORDER}"
+        key-file = "{venue.key_file}"
+        """,
+    )
+    launcher = network.launcher(DESK_HOST)
+    driver = venue.add("desk's driver", SupervisedDriver(liveness_s=LIVENESS_S), launcher)
+    gateway = GatewayProcess(driver.aeron_dir, "--config", str(config), protocol="http", host=DESK)
+    venue.add("http", gateway, launcher)
+    with venue:
+        yield Deployment(venue, gateway), ssl.create_default_context(cafile=folder / "gateway.pem")

@@ -12,14 +12,14 @@ from seriatim.sinks.postgres_connection import SET_TIMEOUTS
 from seriatim.sinks.store import Checkpoint
 from seriatim.tools.network.namespaces import Network
 from seriatim.tools.network.switch import PacketFault
-from seriatim.tools.testing import NodeProcess
-from seriatim.venue.supervisor.services import RecorderProcess
-from tests.bus.bus_help import instrument, order
+from seriatim.venue.supervisor.services import SMALL_LOG
+from tests.bus.bus_help import order
 from tests.gateways.networks import DESK, DESK_HOST, VENUE_HOST, machines
 from tests.sinks.crashes import SinkProcess
 from tests.sinks.postgres_server import PostgresServer
 from tests.sinks.redis_server import RedisServer
 from tests.sinks.store_readers import PostgresReader, RedisReader, StoreReader
+from tests.venue import Venue
 from tests.waiting import wait_for
 
 DETECTION_S = 60.0
@@ -60,8 +60,7 @@ def redis(network: Network) -> Iterator[RedisServer]:
 
 def check_reconnects(folder: Path, network: Network, store: StoreReader, port: Callable[[], int]) -> None:
     """Cut the sink's connection and check that it reconnects. `port` returns the connection's local port."""
-    with NodeProcess(folder) as node, RecorderProcess(node.journal, folder / "log"), node.client() as client:
-        client.call(instrument())
+    with Venue(folder, recorder=SMALL_LOG) as venue, venue.client() as client:
         client.call(order(1))
         with SinkProcess(folder / "log", store):
             wait_for(lambda: len(store.contents().orders) == 1)

@@ -28,13 +28,14 @@ from seriatim.sinks.source import LocalSource, journal_id_of
 from seriatim.sinks.store import Checkpoint, StoreUnavailable
 from seriatim.tools.commands.journal.snapshot import write_snapshot
 from tests.dataset.written_venue import OPERATOR
-from tests.recorder.recorder_help import recording, remove_segments
+from tests.recorder.recorder_help import remove_segments
 from tests.recorder.tail_venue import LosingRecorder
 from tests.sinks.funded_venue import LABEL, UNBALANCED, FundedVenue, assert_has_funds, query
 from tests.sinks.postgres_server import PostgresServer
 from tests.sinks.redis_server import RedisServer
 from tests.sinks.sink_thread import sink_thread
 from tests.sinks.store_readers import ParquetReader, PostgresReader, RedisReader, write
+from tests.venue import RecorderThread
 from tests.waiting import wait_for
 
 KEY = b"the operator's key"
@@ -78,7 +79,7 @@ def assert_has_history(store: PostgresReader, venue: FundedVenue) -> None:
 def remote_sink(venue: FundedVenue, store: PostgresReader, aeron_dir: str) -> Iterator[Callable[[], None]]:
     log, open_store = venue.record(), partial(PostgresStore, store.address)
     recorders = ClusterRecorders(journal=journal_id_of(log), channels=(IPC,), aeron_dir=aeron_dir, key=KEY)
-    with recording(RecorderConfig(journal=venue.folder, log=log, aeron_dir=aeron_dir, key=KEY)):
+    with RecorderThread(RecorderConfig(journal=venue.folder, log=log, aeron_dir=aeron_dir, key=KEY)):
         yield lambda: run_sink(recorders, "test", open_store, lambda: False, aeron_dir=aeron_dir, once=True)
 
 

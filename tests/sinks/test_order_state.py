@@ -102,7 +102,7 @@ def traded(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Workload,
     with http_venue(folder) as (deployment, web):
         workload = Workload(deployment, web, seed=11)
         workload.trade(STEPS)
-        with deployment.node.client() as operator, EventLog(folder / "log") as events:
+        with deployment.operator() as operator, EventLog(folder / "log") as events:
             last_seq = int(administer(operator, instrument())["seq"][0])
             wait_for(lambda: events.next_seq > last_seq)
         yield workload, folder / "log"

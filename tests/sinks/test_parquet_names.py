@@ -16,9 +16,9 @@ from seriatim.sinks.source import journal_id_of
 from seriatim.tools.commands.journal.snapshot import write_snapshot
 from tests.bus.bus_help import run_command
 from tests.dataset.written_venue import INSTRUMENTS, WrittenVenue, as_fix, write_random_venue
-from tests.recorder.recorder_help import recording
 from tests.sinks.parquet_queries import assert_equals_the_journal
 from tests.sinks.store_readers import ParquetReader, write
+from tests.venue import RecorderThread
 
 KEY = b"the operator's key"
 
@@ -51,7 +51,7 @@ def test_a_remote_sink_has_the_rows_of_the_journal(
     monkeypatch.setattr(session, "PIECE_ROWS", 5)  # so that a record and its attribution take many messages
     recorders = ClusterRecorders(journal=journal_id_of(venue / "log"), channels=(IPC,), aeron_dir=aeron_dir, key=KEY)
     config = RecorderConfig(journal=venue / "journal", log=venue / "log", aeron_dir=aeron_dir, key=KEY)
-    with recording(config):
+    with RecorderThread(config):
         run_sink(
             recorders, "test", lambda id_: ParquetStore(tmp_path, id_), lambda: False, aeron_dir=aeron_dir, once=True
         )

@@ -25,7 +25,6 @@ from seriatim.sinks.source import journal_id_of
 from seriatim.sinks.store import START, Checkpoint
 from seriatim.venue.supervisor.helpers import free_port
 from tests.bus.bus_help import external_driver
-from tests.recorder.recorder_help import recording
 from tests.sinks.histories import Histories
 from tests.sinks.postgres_server import PostgresServer
 from tests.sinks.sink_thread import sink_thread
@@ -39,6 +38,7 @@ from tests.sinks.store_readers import (
     write,
     write_batch,
 )
+from tests.venue import RecorderThread
 from tests.waiting import wait_for
 
 TABLES = "instruments", "orders", "trades", "busts", "positions WHERE lots <> 0"
@@ -233,7 +233,7 @@ def write_remotely(histories: Histories, name: str, database: PostgresReader, ae
         store.events_max = 7
         return store
 
-    with recording(RecorderConfig(journal=histories.folder / name, log=log, aeron_dir=aeron_dir)):
+    with RecorderThread(RecorderConfig(journal=histories.folder / name, log=log, aeron_dir=aeron_dir)):
         run_sink(recorders, "test", open_store, lambda: False, aeron_dir=aeron_dir, once=True)
 
 
@@ -251,7 +251,9 @@ def test_a_remote_sink_with_once_does_not_end_at_a_recorder_that_lags(
         for name, channel in zip(names, channels, strict=True):
             if name:
                 source = {"journal": histories.folder / name, "log": histories.log(name)}
-                stack.enter_context(recording(RecorderConfig(aeron_dir=aeron_dir, serve=(channel,), key=key, **source)))
+                stack.enter_context(
+                    RecorderThread(RecorderConfig(aeron_dir=aeron_dir, serve=(channel,), key=key, **source))
+                )
         run_sink(recorders, "test", partial(ParquetStore, tmp_path), lambda: False, aeron_dir=aeron_dir, once=True)
     assert ParquetReader(tmp_path).contents() == expected_contents(log)
 

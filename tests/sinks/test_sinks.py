@@ -12,9 +12,8 @@ from seriatim.engine import BustTrade, EventKind, ReduceOrder, ReplaceOrder
 from seriatim.errors import ConfigError
 from seriatim.metrics.counters import counts
 from seriatim.recorder.event_log import EventLog
-from seriatim.tools.testing import NodeProcess
 from seriatim.venue.supervisor.process import SupervisedProcess
-from seriatim.venue.supervisor.services import RecorderProcess
+from seriatim.venue.supervisor.services import SMALL_LOG
 from tests.bus.bus_help import flow, instrument, order, send_all
 from tests.sinks.crashes import SinkProcess, run_crash_test
 from tests.sinks.postgres_server import PostgresServer
@@ -28,6 +27,7 @@ from tests.sinks.store_readers import (
     quantity_in_book,
     write,
 )
+from tests.venue import Venue
 from tests.waiting import TIMEOUT_S, wait_for
 
 DATABASE_NUMBERS = count(1)
@@ -53,10 +53,8 @@ def store(request: pytest.FixtureRequest, tmp_path: Path) -> StoreReader:
 def traded(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A directory with the journal and the event log of two traders, a bust, a reduction and a replacement."""
     folder = tmp_path_factory.mktemp("traded")
-    log = folder / "log"
-    with NodeProcess(folder) as node, RecorderProcess(node.journal, log):
-        with node.client() as client, node.client() as other:
-            client.call(instrument())
+    with Venue(folder, recorder=SMALL_LOG) as venue:
+        with venue.client() as client, venue.client() as other:
             responses = send_all(client, flow(seed=3, count=3_000))
             # A fill's row has the trade id in this column.
             trade = int(responses["orig_cl_ord_id"][responses["kind"] == EventKind.FILLED][0])
@@ -66,7 +64,7 @@ def traded(tmp_path_factory: pytest.TempPathFactory) -> Path:
             administer(other, ReduceOrder(10_001, 2))
             administer(other, ReplaceOrder(10_002, 10_001, price=6, quantity=8))
             last_seq = int(administer(other, instrument())["seq"][0])
-        with EventLog(log) as events:
+        with EventLog(venue.log) as events:
             wait_for(lambda: events.next_seq > last_seq)
     return folder
 

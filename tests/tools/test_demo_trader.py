@@ -11,14 +11,14 @@ from seriatim.config import IPC, ClientConfig
 from seriatim.tools.demo.stats import STATS
 from seriatim.tools.demo.trader import DemoTrader
 from tests.bus.bus_help import instrument
-from tests.recorder.recorder_help import running
+from tests.venue import ThreadedVenue
 from tests.waiting import wait_for
 
 pytestmark = pytest.mark.system
 
 
 def test_a_trader_remembers_only_its_live_orders(tmp_path: Path, aeron_dir: str):
-    with running(tmp_path, aeron_dir), Client(ClientConfig(aeron_dir=aeron_dir, recorder=IPC)) as client:
+    with ThreadedVenue(tmp_path, aeron_dir), Client(ClientConfig(aeron_dir=aeron_dir, recorder=IPC)) as client:
         client.call(instrument())
         trader = DemoTrader(client, np.zeros(1, STATS), seed=0, instruments=1, rate=10_000)
         for _ in range(20):

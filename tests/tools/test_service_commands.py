@@ -14,7 +14,8 @@ from seriatim.recorder.service_lookup import query_table
 from seriatim.schemas import Roles
 from tests.command_line import error_of, output_of
 from tests.recorder import service_records as records
-from tests.recorder.recorder_help import node_without_ticks, running
+from tests.recorder.recorder_help import node_without_ticks
+from tests.venue import ThreadedVenue
 from tests.waiting import TIMEOUT_S
 
 pytestmark = pytest.mark.system
@@ -49,7 +50,7 @@ def key_of(user: str) -> bytes:
 @pytest.fixture
 def venue(tmp_path: Path, aeron_dir: str) -> Iterator[Venue]:
     users = [User(name, key_of(name), roles) for name, roles in ROLES.items()]
-    with running(tmp_path, aeron_dir, key=key_of(""), users=users), ExitStack() as stack:
+    with ThreadedVenue(tmp_path, aeron_dir, key=key_of(""), users=users), ExitStack() as stack:
         yield Venue(tmp_path, aeron_dir, stack)
 
 

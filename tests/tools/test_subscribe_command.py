@@ -13,7 +13,7 @@ import pytest
 from seriatim import Client, ClientConfig
 from seriatim.tools.output.labels import utc
 from tests.command_line import SERIATIM, error_of, run_process
-from tests.recorder.recorder_help import running
+from tests.venue import ThreadedVenue
 from tests.waiting import TIMEOUT_S
 
 pytestmark = pytest.mark.system
@@ -24,7 +24,7 @@ BINARY = b"\x1b[2J\xff\x00"
 @pytest.fixture
 def client(tmp_path: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch) -> Iterator[Client]:
     monkeypatch.setenv("AERON_DIR", aeron_dir)
-    with running(tmp_path, aeron_dir), Client(ClientConfig(aeron_dir=aeron_dir)) as client:
+    with ThreadedVenue(tmp_path, aeron_dir), Client(ClientConfig(aeron_dir=aeron_dir)) as client:
         for topic, payload in ("news", b"first"), ("other", b"x"), ("news", BINARY):
             client.publish(topic, payload)
         yield client

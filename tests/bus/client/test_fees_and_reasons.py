@@ -30,7 +30,7 @@ def venue(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Deployment]:
 
 def received(venue: Deployment, python: str, transport: str) -> dict[str, list[str]]:
     instrument, config = next(INSTRUMENTS), {"aeron_dir": venue.aeron_dir, "timeout_s": TIMEOUT_S}
-    with venue.node.client(timeout_s=TIMEOUT_S) as operator:
+    with venue.operator() as operator:
         for command in funded_market(instrument, "", account=instrument):
             administer(operator, command)
     if transport == "grpc":

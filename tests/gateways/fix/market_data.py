@@ -7,7 +7,6 @@ from pathlib import Path
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.fix.message import Message
 from seriatim.venue.supervisor.helpers import free_port
-from seriatim.venue.supervisor.services import PublisherProcess
 from tests.gateways.deployment import Deployment, LongTimeoutClient, deployed
 from tests.waiting import wait_for
 
@@ -17,8 +16,8 @@ TRADES_REQUEST = [(262, "trades"), (263, 1), (264, 0), (265, 1), (267, 1), (269,
 class MarketDataVenue:
     """A deployment with a publisher and a market data port."""
 
-    def __init__(self, deployment: Deployment, publisher: PublisherProcess, port: int) -> None:
-        self.deployment, self.publisher, self.port = deployment, publisher, port
+    def __init__(self, deployment: Deployment, port: int) -> None:
+        self.deployment, self.publisher, self.port = deployment, deployment.venue.publisher, port
 
     def client(self, sender: str = "DATA", **settings: object) -> FixClient:
         return LongTimeoutClient("127.0.0.1", self.port, sender=sender, target="SERIATIM", **settings)
@@ -37,11 +36,8 @@ class MarketDataVenue:
 @contextmanager
 def market(folder: Path, *options: str) -> Iterator[MarketDataVenue]:
     port = free_port()
-    with (
-        deployed(folder, "--market-data", f"127.0.0.1:{port}", *options) as deployment,
-        deployment.publisher() as publisher,
-    ):
-        yield MarketDataVenue(deployment, publisher, port)
+    with deployed(folder, "--market-data", f"127.0.0.1:{port}", *options, publisher=()) as deployment:
+        yield MarketDataVenue(deployment, port)
 
 
 def entries(message: Message) -> list[dict[int, str]]:

@@ -161,7 +161,7 @@ def outcomes(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFa
     ):
         for number, symbol in enumerate(["INTC", "CDG", "IVP", "MSFT"], 2):
             deployment.define(number, symbol)
-        with deployment.node.client() as operator:  # every order then gets exactly one response, a reject
+        with deployment.operator() as operator:  # every order then gets exactly one response, a reject
             administer(operator, SetPhase(phase=TradingPhase.CLOSED))
         comp_ids = count()
         yield {

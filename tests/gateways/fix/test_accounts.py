@@ -30,7 +30,7 @@ def test_names_with_one_hash_have_their_own_money_and_limits_at_every_gateway(tm
     def buy(name: str, lots: int) -> str:
         return request(desk, "D", order(f"{name}-{lots}", BUY, lots, "1", "F2") | {1: name})[39]
 
-    with deployed(tmp_path) as venue, venue.node.client(timeout_s=TIMEOUT_S) as operator:
+    with deployed(tmp_path) as venue, venue.operator() as operator:
         owner, access = tenant_owner("FIX DESK->SERIATIM"), ("--aeron-dir", venue.aeron_dir)
         for command in funded_market(2):
             administer(operator, command)

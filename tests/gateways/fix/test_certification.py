@@ -70,7 +70,7 @@ def expect(firm: Firm, fields: dict[int, object]) -> Message:
 
 
 def operate(venue: MarketDataVenue, command: Command) -> None:
-    with venue.deployment.node.client() as operator:
+    with venue.deployment.operator() as operator:
         administer(operator, command)
 
 

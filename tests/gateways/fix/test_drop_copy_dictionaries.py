@@ -15,7 +15,7 @@ from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.fix.message import Message
 from seriatim.schemas import TradingPhase
 from tests.gateways.deployment import BUY, SELL, TIME, deployed, order
-from tests.waiting import TIMEOUT_S, wait_for
+from tests.waiting import wait_for
 
 pytestmark = pytest.mark.system
 
@@ -88,7 +88,7 @@ def trade_a_day(desk: FixClient, version: str, operator: Client) -> list[Message
 def test_each_copy_passes_the_stock_dictionary_of_each_version(engine: Any, tmp_path: Path):
     (tmp_path / "fix.toml").write_text(SETTINGS)
     with deployed(tmp_path, "--config", str(tmp_path / "fix.toml")) as deployment, ExitStack() as stack:
-        operator, port = stack.enter_context(deployment.node.client(timeout_s=TIMEOUT_S)), deployment.gateway.port
+        operator, port = stack.enter_context(deployment.operator()), deployment.gateway.port
         firms = [
             stack.enter_context(engine(tmp_path, port, "AUDIT", each)) for each in ("FIX.4.2", "FIX.4.4", "FIXT.1.1")
         ]

@@ -16,7 +16,7 @@ from tests.bus.funded_market import funded_market
 from tests.gateways.deployment import Deployment, deployed
 from tests.gateways.firms import Firm
 from tests.gateways.fix.firm_messages import BUY, SELL, is_report, order, original_fields
-from tests.waiting import TIMEOUT_S, wait_for
+from tests.waiting import wait_for
 
 pytestmark = pytest.mark.system
 
@@ -62,7 +62,7 @@ def trade(desk: Firm, version: str, operator: Client) -> None:
 
 
 def test_fees_are_reported_copied_and_resent_after_a_restart(engine: type[Firm], venue: Deployment, tmp_path: Path):
-    with venue.node.client(timeout_s=TIMEOUT_S) as operator, ExitStack() as stack:
+    with venue.operator() as operator, ExitStack() as stack:
         desks, audits = (
             [stack.enter_context(engine(tmp_path, venue.gateway.port, name, version)) for version in VERSIONS]
             for name in ("DESK", "AUDIT")

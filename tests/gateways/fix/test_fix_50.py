@@ -23,7 +23,7 @@ def test_a_5_0_sp2_client_trades_and_queries_instruments(deployment: Deployment)
         client.send("e", {324: "NOW", 263: 0, 55: "ASH"})
         assert client.receive()[326] == "20"
         for phase, status in (TradingPhase.PRE_OPEN, ("21", "1")), (TradingPhase.CONTINUOUS, ("17", "3")):
-            with deployment.node.client() as operator:
+            with deployment.operator() as operator:
                 administer(operator, SetPhase(instrument=1, phase=phase))
             client.send("e", {324: "NOW", 263: 0, 55: "OAK"})
             response = client.receive()

@@ -170,12 +170,12 @@ def test_a_logon_during_a_node_outage_completes_afterwards_and_survives_the_next
 
 
 def test_a_client_can_log_on_again_after_its_logon_timed_out(deployment: Deployment):
-    deployment.node.pause()
+    deployment.venue.pause_node()
     try:
         with pytest.raises(NoAnswer):
             deployment.client("HASTY", timeout_s=0.5).log_on()
     finally:
-        deployment.node.resume()
+        deployment.venue.resume_node()
     reconnected = deployment.client("HASTY")
     log_on(reconnected)
     reconnected.log_out()

@@ -31,7 +31,7 @@ pytestmark = pytest.mark.system
 @pytest.fixture(scope="module")
 def deployment(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Deployment]:
     """A venue whose recorder truncates its log as early as possible."""
-    with deployed(tmp_path_factory.mktemp("history"), recorder_options=TRUNCATING) as deployment:
+    with deployed(tmp_path_factory.mktemp("history"), recorder=TRUNCATING) as deployment:
         yield deployment
 
 
@@ -86,7 +86,7 @@ def test_a_firm_that_stays_away_for_too_long_is_notified_that_its_reports_are_go
 
 def test_reports_are_kept_until_an_absent_drop_copy_has_them(tmp_path: Path):
     (config := tmp_path / "fix.toml").write_text('[client.DESK]\n[client.AUDIT]\ndrop-copy-of = ["DESK"]')
-    with deployed(tmp_path, "--config", str(config), recorder_options=TRUNCATING) as deployment:
+    with deployed(tmp_path, "--config", str(config), recorder=TRUNCATING) as deployment:
         with deployment.client("AUDIT", timeout_s=TIMEOUT_S) as audit:
             audit.log_out(TIMEOUT_S)
         leave_with_order(deployment, "DESK", "50")
@@ -144,7 +144,7 @@ def restore_on_empty_disk(deployment: Deployment, copy: Path) -> None:
     for process in (deployment.gateway, deployment.recorder, deployment.node):
         process.kill()
     shutil.rmtree(deployment.node.journal)
-    shutil.rmtree(deployment.node.folder / "log")
+    shutil.rmtree(deployment.folder / "log")
     restore(copy, deployment.node.journal)
     for process in (deployment.node, deployment.recorder, deployment.gateway):
         process.start()

@@ -8,23 +8,19 @@ from pathlib import Path
 
 import pytest
 
+from tests.bus.bus_help import instrument
 from tests.gateways.fix.market_data import MarketDataVenue, entries, market
+from tests.venue import Venue
 
 pytest.importorskip("quickfix")
 
-from seriatim.client import administer
 from seriatim.errors import Disconnected, FixLogonRefused
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.fix.message import Message
-from seriatim.schemas import DefineInstrument
 from seriatim.venue.supervisor.services import PublisherProcess
-from tests.bus.bus_help import SMALL_SEGMENTS
 from tests.gateways.deployment import (
-    CENT,
-    ONE,
     TIME,
     order,
-    running_node,
     self_signed,
 )
 from tests.gateways.firms import SPECS, Firm, QuickFix
@@ -209,10 +205,8 @@ def test_gateway_status_lists_market_data_sessions(venue: MarketDataVenue):
 
 @pytest.mark.system
 def test_market_data_from_another_venue_disconnects_the_subscribers(tmp_path: Path):
-    with running_node(tmp_path / "other", *SMALL_SEGMENTS) as other:
+    with Venue(tmp_path / "other", listing=[instrument(1, "ASH")]) as other:
         journal = other.journal
-        with other.client() as operator:
-            administer(operator, DefineInstrument(instrument=1, symbol="ASH", tick_size=CENT, lot_size=ONE))
     with market(tmp_path) as venue, venue.client() as client:
         venue.await_listed("OAK")
         client.send("V", request("book"))

@@ -12,7 +12,7 @@ from seriatim.tools.bench.fix import commits_over, load
 from seriatim.tools.bench.load import terms
 from seriatim.venue.supervisor.node import SupervisedNode
 from seriatim.venue.supervisor.services import SMALL_LOG
-from seriatim.venue.supervisor.venue import Stage, SupervisedVenue
+from tests.venue import Venue
 
 pytestmark = pytest.mark.system
 
@@ -22,14 +22,9 @@ Gateway = tuple[SupervisedNode, int, Path]
 @pytest.fixture(scope="module")
 def gateway(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Gateway]:
     """The node, and a warm gateway's port and directory in /proc."""
-    with SupervisedVenue(tmp_path_factory.mktemp("venue")) as venue:
-        node, _, gateway = venue.add_node(), venue.add_recorders(*SMALL_LOG), venue.add_gateway("fix")
-        venue.start(Stage.NODES)
-        venue.administer(terms())
-        venue.start()
-        load(gateway.port, 1, 0.1)
-        assert gateway.process is not None
-        yield node, gateway.port, Path(f"/proc/{gateway.process.pid}")
+    with Venue(tmp_path_factory.mktemp("venue"), recorder=SMALL_LOG, fix=(), listing=[terms()]) as venue:
+        load(venue.fix.port, 1, 0.1)
+        yield venue.node, venue.fix.port, Path(f"/proc/{venue.fix.process.pid}")
 
 
 def send_at_least(count: int, port: int, window: int) -> int:

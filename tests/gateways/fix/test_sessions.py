@@ -11,12 +11,10 @@ from typing import Any
 import pytest
 
 from seriatim.auth.keys import write_key
-from seriatim.client import administer
 from seriatim.errors import Disconnected, FixLogonRefused, SeriatimError
 from seriatim.gateways.fix.client import FixClient
-from seriatim.venue.supervisor.services import GatewayProcess, RecorderProcess
-from tests.bus.bus_help import SMALL_SEGMENTS, has_logged, instrument, popen
-from tests.gateways.deployment import BUY, SELL, Deployment, log_on, order, request, running_node
+from tests.bus.bus_help import has_logged, popen
+from tests.gateways.deployment import BUY, SELL, Deployment, deployed, log_on, order, request
 from tests.gateways.fix_operator import fix_session
 from tests.waiting import TIMEOUT_S, wait_for
 
@@ -40,19 +38,8 @@ SETTINGS = HEAD + CLIENTS
 def deployment(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Deployment]:
     folder = tmp_path_factory.mktemp("sessions")
     (folder / "fix.toml").write_text(SETTINGS)
-    (folder / "users.toml").write_text('[gateway]\nkey-file = "gateway.key"\nroles = ["gateway", "trade"]')
-    for name in ("venue", "gateway"):
-        write_key(folder / f"{name}.key")
-    keys = "--key-file", str(folder / "venue.key"), "--users", str(folder / "users.toml")
-    with running_node(folder, *SMALL_SEGMENTS, *keys) as node:
-        assert node.venue is not None
-        with node.client(key_file=folder / "venue.key", timeout_s=TIMEOUT_S) as operator:
-            administer(operator, instrument())
-        with (
-            RecorderProcess(node.journal, folder / "log", aeron_dir=node.venue.aeron_dir, options=keys) as recorder,
-            GatewayProcess(node.venue.aeron_dir, "--config", str(folder / "fix.toml")) as gateway,
-        ):
-            yield Deployment(node, gateway, recorder)
+    with deployed(folder, "--config", str(folder / "fix.toml"), users={"gateway": ["gateway", "trade"]}) as deployment:
+        yield deployment
 
 
 def connect(stack: ExitStack, deployment: Deployment, name: str, **settings: object) -> FixClient:
@@ -75,7 +62,7 @@ def send_sighup(deployment: Deployment, *expected: str) -> None:
 
 
 def reload(deployment: Deployment, text: str, *expected: str) -> None:
-    (deployment.node.folder / "fix.toml").write_text(text)
+    (deployment.folder / "fix.toml").write_text(text)
     send_sighup(deployment, *expected)
 
 
@@ -180,7 +167,7 @@ def test_an_operator_lists_disconnects_and_renumbers_a_session(deployment: Deplo
 def test_a_session_that_is_connected_elsewhere_is_left_alone(deployment: Deployment, stack: ExitStack):
     connect(stack, deployment, "MOVED").log_out(TIMEOUT_S)
     session = listed(deployment, "FIX.4.4:MOVED->SERIATIM")
-    with deployment.node.client(session=session["session"], key_file=deployment.node.folder / "venue.key"):
+    with deployment.operator(session=session["session"]):
         for command in ("reset", "disconnect"):
             with pytest.raises(SeriatimError, match="another gateway"):
                 fix_session(deployment.aeron_dir, command, "MOVED")
@@ -220,7 +207,7 @@ def test_an_added_source_is_copied_at_once_without_values_that_the_version_lacks
 @pytest.mark.system
 def test_a_gateway_may_get_its_new_key_before_the_node(deployment: Deployment, stack: ExitStack):
     def reload_servers() -> None:
-        for server in (deployment.node.venue, deployment.recorder):
+        for server in (deployment.node, deployment.recorder):
             server.log.clear()
             popen(server).send_signal(signal.SIGHUP)
             wait_for(lambda server=server: has_logged(server, "settings reloaded"))
@@ -229,7 +216,7 @@ def test_a_gateway_may_get_its_new_key_before_the_node(deployment: Deployment, s
             assert status(client, "rests") == "0"
 
     reload(deployment, SETTINGS + 'EARLY = {cancel-on-disconnect = "60s"}')
-    client, key_file = connect(stack, deployment, "EARLY"), deployment.node.folder / "gateway.key"
+    client, key_file = connect(stack, deployment, "EARLY"), deployment.folder / "gateway.key"
     request(client, "D", order("rests", BUY, 1, "1"))
     old_key_file = key_file.rename(f"{key_file}.retiring")
     write_key(key_file)
@@ -256,7 +243,7 @@ def test_clients_are_added_rotated_and_revoked_without_disturbing_others(deploym
     ]:
         reload(deployment, text, "reload refused", reason)
     assert [status(client) for client in clients] == ["8"] * len(names)
-    messages = deployment.node.folder / "messages.log"
+    messages = deployment.folder / "messages.log"
     messages.rename(messages.with_suffix(".1"))
     changed = 'ROTATED = {password = "new"}\nDISABLED = {disabled = true}\nDEMOTED = {drop-copy-of = ["DESK"]}'
     reload(deployment, SETTINGS + changed)

@@ -142,7 +142,7 @@ def received(tmp_path_factory: pytest.TempPathFactory) -> dict[tuple[str, str], 
     """All messages of a day with a trade, a bust, an auction and a halt, by client and version. Client `C` acts like
     QuickFIX for C++, and `GO` like quickfixgo.
     """
-    with market(tmp_path_factory.mktemp("venue")) as venue, venue.deployment.node.client() as operator:
+    with market(tmp_path_factory.mktemp("venue")) as venue, venue.deployment.operator() as operator:
         venue.await_listed("OAK")
         clients = {
             (name, version): Subscriber(venue.port, version, name)

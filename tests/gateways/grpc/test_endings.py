@@ -38,23 +38,21 @@ from seriatim.schemas import (
     decode,
 )
 from seriatim.venue.supervisor.helpers import free_port, freeze
-from seriatim.venue.supervisor.node import SupervisedNode
-from seriatim.venue.supervisor.services import RecorderProcess
-from tests.bus.bus_help import SMALL_SEGMENTS, instrument, order, suspended
+from seriatim.venue.supervisor.services import SMALL_LOG
+from tests.bus.bus_help import order, suspended
 from tests.gateways.raw_call import RawCall, commands, raw_call
+from tests.venue import Venue
 from tests.waiting import TIMEOUT_S, wait_for
 
 
 @pytest.fixture(scope="module")
-def venue() -> Iterator[SupervisedNode]:
-    with SupervisedNode(options=SMALL_SEGMENTS) as venue:
-        venue.administer(instrument())
-        with RecorderProcess(venue.journal, venue.journal.with_name("log"), aeron_dir=venue.aeron_dir):
-            yield venue
+def venue(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Venue]:
+    with Venue(tmp_path_factory.mktemp("venue"), recorder=SMALL_LOG) as venue:
+        yield venue
 
 
 @contextmanager
-def serving(venue: SupervisedNode) -> Iterator[str]:
+def serving(venue: Venue) -> Iterator[str]:
     """Run a gateway in this process, where its timeouts can be shortened, and yield its address."""
     config = GrpcConfig(venue=ClientConfig(aeron_dir=venue.aeron_dir), listen=f"127.0.0.1:{free_port()}")
     stopped, started = threading.Event(), queue.Queue[dict[str, str]]()
@@ -68,7 +66,7 @@ def serving(venue: SupervisedNode) -> Iterator[str]:
 
 
 @pytest.fixture(scope="module")
-def address(venue: SupervisedNode) -> Iterator[str]:
+def address(venue: Venue) -> Iterator[str]:
     with serving(venue) as address:
         yield address
 
@@ -124,7 +122,7 @@ def test_a_half_closed_call_does_not_wait_for_closed_sessions(address: str):
 
 
 def test_a_half_closed_call_fails_if_its_last_response_does_not_come(
-    venue: SupervisedNode, address: str, monkeypatch: pytest.MonkeyPatch
+    venue: Venue, address: str, monkeypatch: pytest.MonkeyPatch
 ):
     monkeypatch.setattr(server, "DRAIN_TIMEOUT_S", 0.1)
     with raw_call(address) as client:
@@ -148,7 +146,7 @@ def test_a_call_that_fails_during_its_first_response_gets_its_status(address: st
 
 
 @pytest.mark.system
-def test_the_orders_of_a_client_that_hangs_are_cancelled(venue: SupervisedNode, monkeypatch: pytest.MonkeyPatch):
+def test_the_orders_of_a_client_that_hangs_are_cancelled(venue: Venue, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr(server, "KEEPALIVE_MS", 1_500)
     with serving(venue) as address:
         command = sys.executable, "-m", "tests.gateways.raw_call", address
@@ -163,7 +161,7 @@ def test_the_orders_of_a_client_that_hangs_are_cancelled(venue: SupervisedNode, 
                 client.kill()
 
 
-def test_a_connection_without_a_handshake_is_closed(venue: SupervisedNode, monkeypatch: pytest.MonkeyPatch):
+def test_a_connection_without_a_handshake_is_closed(venue: Venue, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr(server, "LOGON_TIMEOUT_S", 0.2)
     with serving(venue) as address, socket.create_connection(address_of(address), TIMEOUT_S) as silent:
         while silent.recv(1 << 16):

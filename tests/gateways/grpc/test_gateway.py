@@ -13,7 +13,6 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from seriatim._transport.grpc_framing import CARRIED_BYTES_MAX, METHOD, pack, unpack
-from seriatim.auth.keys import write_key
 from seriatim.client import Client, Link
 from seriatim.config import ClientConfig, Fallback
 from seriatim.engine import Asset
@@ -22,11 +21,12 @@ from seriatim.gateways.grpc.connection import implies_logon, is_heartbeat
 from seriatim.schemas import Connect, Heartbeat, Leadership, Logoff, RefusalReason, SessionOpened
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.node import SupervisedNode
-from seriatim.venue.supervisor.services import GatewayProcess, RecorderProcess
-from tests.bus.bus_help import SMALL_SEGMENTS, instrument, order
+from seriatim.venue.supervisor.services import SMALL_LOG, GatewayProcess
+from tests.bus.bus_help import order
 from tests.bus.messages import logged, numbered
 from tests.gateways.deployment import self_signed
 from tests.tools.known_users import with_known_users
+from tests.venue import Venue
 from tests.waiting import TIMEOUT_S, wait_for
 
 CONNECT = Connect(correlation_id=7, response_stream=1, protocol_version=2, response_channel="aeron:ipc").encode()
@@ -35,16 +35,8 @@ CONNECT = Connect(correlation_id=7, response_stream=1, protocol_version=2, respo
 @pytest.fixture(scope="module")
 def venue(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SupervisedNode]:
     """A node with a key, and a recorder."""
-    folder = tmp_path_factory.mktemp("venue")
-    write_key(folder / "venue.key")
-    key = ("--key-file", str(folder / "venue.key"))
-    with SupervisedNode(folder / "journal", options=(*SMALL_SEGMENTS, *key)) as venue:
-        venue.key_file = folder / "venue.key"
-        recorder = RecorderProcess(venue.journal, folder / "log", aeron_dir=venue.aeron_dir)
-        recorder.command += key
-        with recorder, Client(venue.client_config(key_file=venue.key_file)) as client:
-            client.call(instrument())
-            yield venue
+    with Venue(tmp_path_factory.mktemp("venue"), users={}, recorder=SMALL_LOG) as venue:
+        yield venue.node
 
 
 @pytest.fixture(scope="module")
@@ -57,9 +49,7 @@ def gateway(venue: SupervisedNode) -> Iterator[GatewayProcess]:
 def grpc_only_config(venue: SupervisedNode, fallback: Fallback | str, **settings: Any) -> ClientConfig:
     """Return the configuration of a client whose UDP does not get through."""
     unreachable_channel = f"aeron:udp?endpoint=127.0.0.1:{free_port()}"
-    return venue.client_config(
-        ingress=unreachable_channel, fallback=fallback, **{"key_file": venue.key_file, **settings}
-    )
+    return venue.client_config(ingress=unreachable_channel, fallback=fallback, **settings)
 
 
 def call_error(gateway: GatewayProcess, *sent: bytes) -> "grpc.RpcError":

@@ -12,16 +12,14 @@ from typing import Any, Self
 
 import pytest
 
-from seriatim.auth.keys import write_key
-from seriatim.client import Client
 from seriatim.tools.network.namespaces import Network
 from seriatim.tools.network.switch import ALL_UDP, PacketFault
 from seriatim.venue.supervisor.driver import SupervisedDriver
-from seriatim.venue.supervisor.venue import SupervisedVenue
-from tests.bus.bus_help import SMALL_SEGMENTS, counters, instrument, numbers_by_session, stamped
+from tests.bus.bus_help import counters, numbers_by_session, stamped
 from tests.gateways.deployment import self_signed
 from tests.gateways.networks import DESK_HOST, VENUE, VENUE_HOST, machines
 from tests.gateways.remote_trader import rows
+from tests.venue import Venue
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = [pytest.mark.system, pytest.mark.timeout(240)]
@@ -31,32 +29,19 @@ GATEWAY = f"{VENUE}:9321"
 ORDERS = 200
 
 
-class TwoHostVenue:
+class TwoHostVenue(Venue):
     """Node, recorder and gateway on the venue's machine, with a client on another."""
 
     def __init__(self, folder: Path, network: Network, stack: ExitStack) -> None:
-        self.network, self._folder, self._stack = network, folder, stack
-        self._key = folder / "key"
-        write_key(self._key)
+        self.network, self._stack = network, stack
         self_signed(folder, "venue", VENUE)
-        config = folder / "grpc.toml"
         tls = "[tls]\ncertificate = 'venue.pem'\nkey = 'venue.key'"
-        config.write_text(f"listen = '{GATEWAY}'\nlisten-beyond-loopback = true\n{tls}")
-        venue = stack.enter_context(SupervisedVenue(folder))
-        shared = "--listen-beyond-loopback", "--key-file", str(self._key)
-        self.aeron_dir = venue.add_driver().aeron_dir
-        self.node = venue.add_node("--ingress", INGRESS, *shared, *SMALL_SEGMENTS)
-        venue.add_recorders("--serve", "aeron:ipc", "--serve", RECORDER, *shared)
-        self.gateway = venue.add_gateway("grpc", "--config", str(config), host=None)
-        for process in venue.processes.values():
-            process.command[:0] = network.launcher(VENUE_HOST)
-        venue.start()
-        with self.client() as operator:
-            operator.call(instrument())
-
-    def client(self, **options: Any) -> Client:
-        """Return a client on the venue's machine."""
-        return Client(self.node.client_config(key_file=self._key), **options)
+        (config := folder / "grpc.toml").write_text(f"listen = '{GATEWAY}'\nlisten-beyond-loopback = true\n{tls}")
+        node = "--ingress", INGRESS, "--listen-beyond-loopback"
+        recorder = "--serve", "aeron:ipc", "--serve", RECORDER, "--listen-beyond-loopback"
+        super().__init__(folder, node=node, recorder=recorder, separate_driver=True)
+        self.gateway = self.add_gateway("grpc", "--config", str(config), host=None)
+        self.launch_with(network.launcher(VENUE_HOST))
 
     def trade(self) -> None:
         """Wait until the node has executed more than `ORDERS` further commands."""
@@ -70,10 +55,10 @@ class TwoHostVenue:
             "aeron_dir": self._stack.enter_context(SupervisedDriver(launcher=launcher)).aeron_dir,
             "ingress": INGRESS,
             "recorder": RECORDER,
-            "key_file": str(self._key),
+            "key_file": str(self.key_file),
             "timeout_s": TIMEOUT_S,
         }
-        fallback = {"address": GATEWAY, "authorities": str(self._folder / "venue.pem")}
+        fallback = {"address": GATEWAY, "authorities": str(self.folder / "venue.pem")}
         return self._stack.enter_context(RemoteTrader(launcher, json.dumps([settings, fallback])))
 
 
@@ -121,7 +106,7 @@ class RemoteTrader:
 def venue(tmp_path: Path) -> Iterator[TwoHostVenue]:
     """The venue and the network."""
     with machines() as hosts, ExitStack() as stack:
-        yield TwoHostVenue(tmp_path, hosts, stack)
+        yield stack.enter_context(TwoHostVenue(tmp_path, hosts, stack))
 
 
 def check_exactly_once(venue: TwoHostVenue, desk: RemoteTrader, *paths: str) -> bool:

@@ -65,7 +65,7 @@ def test_a_stop_order_gets_a_new_stop_price(web: HttpClient):
 def test_a_new_quantity_does_not_count_a_busted_trade(http: Deployment, web: HttpClient):
     path = f"/orders/{web.order('buy', 10, '50.00').body['id']}"
     web.order("sell", 4, "50.00", who="bob")
-    with http.node.client() as operator:
+    with http.operator() as operator:
         administer(operator, BustTrade(web.request("GET", "/executions").body[-1]["trade_id"]))
     for change, lots in [({"price": 49}, "6"), ({"quantity": 8}, "8"), ({"quantity": 3}, "3")]:
         order = web.request("PATCH", path, change).body
@@ -78,7 +78,7 @@ def test_a_new_quantity_does_not_count_a_busted_trade(http: Deployment, web: Htt
 def test_retries_and_history_account_for_busts(http: Deployment, web: HttpClient):
     def bust(index: int) -> None:
         executions = web.request("GET", "/executions").body
-        with http.node.client() as operator:
+        with http.operator() as operator:
             administer(operator, BustTrade(executions[index]["trade_id"]))
         wait_for(lambda: web.request("GET", "/executions").body != executions)
 
@@ -116,6 +116,6 @@ def test_a_shared_symbol_resolves_to_the_lowest_instrument_id(http: Deployment, 
     assert [listing["symbol"] for listing in web.request("GET", "/instruments").body] == ["ELM", "OAK"]
     order = {"instrument": "ELM", "side": "buy", "quantity": 1, "price": 1}
     assert [web.request("POST", "/orders", body).status for body in (order, order, [order])] == [201] * 3
-    with http.node.client() as other:
+    with http.operator() as other:
         assert other.call(NewOrder(1, 5, Side.SELL, 2, 100))["leaves"][-1] == 0
     assert web.request("DELETE", "/orders?instrument=ELM").body == {"orders": 1}

@@ -286,11 +286,11 @@ def test_a_client_that_waits_for_the_venue_does_not_time_out(tmp_path: Path):
     with http_venue(tmp_path, "silence-s = 1") as (deployment, web):
         first = web.order("buy", 1, "8.00")
         assert (first.status, first.body["status"]) == (201, "open")
-        deployment.node.pause()  # before connecting, because pausing may take longer than silence-s
+        deployment.venue.pause_node()  # before connecting, because pausing may take longer than silence-s
         with socket.create_connection(("127.0.0.1", web.port)) as client:
             client.sendall(order("8.00"))
             assert select.select([client], [], [], 1.5)[0] == []  # a longer pause would end the node
-            deployment.node.resume()
+            deployment.venue.resume_node()
             assert client.recv(1 << 16).startswith(b"HTTP/1.1 201")
 
 

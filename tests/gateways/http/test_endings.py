@@ -129,7 +129,7 @@ def test_a_half_close_discards_no_message(tmp_path: Path):
 def test_a_shutdown_delivers_the_responses_of_a_client_that_still_sends(gateway: Gateway):
     deployment, _, tls = gateway
     with (
-        deployment.another_gateway("--config", str(deployment.node.folder / "http.toml"), protocol="http") as other,
+        deployment.another_gateway("--config", str(deployment.folder / "http.toml"), protocol="http") as other,
         raw_websocket(other.gateway.port, "/trade", "bob", tls) as client,
     ):
         read_until(client, READY)

@@ -44,7 +44,7 @@ def test_an_order_shows_all_of_its_terms_and_its_client_order_id(http: Deploymen
 
 @pytest.mark.system
 def test_an_execution_shows_its_client_order_id_and_liquidity(http: Deployment, web: HttpClient):
-    with http.node.client() as operator:
+    with http.operator() as operator:
         with open_socket(web.port, "/stream", "alice") as stream:
             stream.recv(TIMEOUT_S)
             web.order("buy", 1, "10.00", client_order_id="rests")
@@ -65,7 +65,7 @@ def test_an_execution_shows_its_client_order_id_and_liquidity(http: Deployment, 
 
 
 def test_an_auction_order_is_accepted_only_during_its_auction(http: Deployment, web: HttpClient):
-    with http.node.client() as operator:
+    with http.operator() as operator:
         for name, phase in (("opg", TradingPhase.OPENING_AUCTION), ("cls", TradingPhase.CLOSING_AUCTION)):
             body = {**ORDER, "time_in_force": name}
             assert "wrong_phase" in str(web.request("POST", "/orders", body).body)

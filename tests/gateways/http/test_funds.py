@@ -30,7 +30,7 @@ from seriatim.engine import (
 from seriatim.gateways.fix.funds_warnings import INHERITED
 from seriatim.gateways.tenant_funds import STRANDED
 from tests.bus.bus_help import has_logged
-from tests.gateways.exchange import Exchange, configure, key, running_exchange, sessions
+from tests.gateways.exchange import Exchange, configure, key, sessions
 from tests.gateways.market_venue import open_socket
 from tests.waiting import TIMEOUT_S, wait_for
 
@@ -43,7 +43,7 @@ SIZES = Decimal("0.01"), Decimal(1)
 
 @pytest.fixture(scope="module")
 def exchange(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Exchange]:
-    with running_exchange(tmp_path_factory.mktemp("venue"), TRADERS) as exchange:
+    with Exchange(tmp_path_factory.mktemp("venue"), TRADERS) as exchange:
         assert get(exchange, "/balances", "bob") == get(exchange, "/fees", "bob") == []
         for command in (
             Asset("USD", 2),
@@ -54,7 +54,7 @@ def exchange(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Exchange]:
             Deposit("bank", 1, ALICE, "USD", 1_000),
             Deposit("bank", 2, "firm", "ETH", "12345678901234.000000000000000001", account=7),
         ):
-            exchange.execute(command)
+            exchange.administer(command)
         yield exchange
 
 
@@ -91,7 +91,7 @@ def test_a_trade_and_its_bust_show_in_the_balances_and_in_every_fee(exchange: Ex
         assert (refused.status, refused.body["error"]) == (409, "insufficient_funds")
     assert web.order("sell", 1, "101", who="bob", account=7, **terms).body["fee"] == "0.2"
     assert get(exchange, path)["fee"] == "1.1"
-    exchange.execute(BustTrade(1))
+    exchange.administer(BustTrade(1))
     assert wallets(exchange, "alice")["USD"] == ("898.90", "0.00", "898.90")
     wait_for(lambda: all(len(get(exchange, "/executions", who)) == 3 for who in ("alice", "bob")))
     for restarts in (False, True):
@@ -110,9 +110,9 @@ def test_a_read_takes_no_session_over_and_refuses_a_disabled_user(exchange: Exch
         for _ in range(3):
             assert "ETH" in wallets(exchange, "viewer")
         assert elsewhere.call(CancelOrder(99)).columns()["kind"].tolist() == ["REJECTED"]
-    exchange.execute(SetUserStatus(UserAction.DISABLE, "firm"))
+    exchange.administer(SetUserStatus(UserAction.DISABLE, "firm"))
     assert {exchange.web.request("GET", path, who="viewer").status for path in ("/balances", "/statement")} == {403}
-    exchange.execute(SetUserStatus(UserAction.ENABLE, "firm"))
+    exchange.administer(SetUserStatus(UserAction.ENABLE, "firm"))
 
 
 def test_funds_follow_a_renamed_or_rotated_key_but_not_a_reused_name(exchange: Exchange):
@@ -121,29 +121,29 @@ def test_funds_follow_a_renamed_or_rotated_key_but_not_a_reused_name(exchange: E
         return bool(wallets(exchange, who))
 
     configure(exchange, "http", TRADERS + key("unused", "few"), restarts=True)
-    exchange.execute(Deposit("keys", 1, tenant_owner("http unused", "gateway"), "USD", 77))
+    exchange.administer(Deposit("keys", 1, tenant_owner("http unused", "gateway"), "USD", 77))
     assert has_funds("desk", "few")
     assert has_funds("desk", "slow")
-    exchange.http_gateway.log.clear()
+    exchange.http.log.clear()
     configure(exchange, "http", TRADERS)
-    wait_for(lambda: "77.00 USD" in str(exchange.http_gateway.log))
+    wait_for(lambda: "77.00 USD" in str(exchange.http.log))
     wait_for(lambda: any(it.client_tag[:8] == bytes(8) for it in sessions(exchange) if it.name == "http unused"))
     assert not has_funds("desk", "admin", restarts=True)
     assert has_funds("desk", "slow")
-    exchange.http_gateway.log.clear()
+    exchange.http.log.clear()
     assert not has_funds("desk", "slow", "gone")
-    wait_for(lambda: "77.00 USD" in str(exchange.http_gateway.log))
+    wait_for(lambda: "77.00 USD" in str(exchange.http.log))
 
 
 def test_the_fix_gateway_reports_funds_that_a_reload_strands_or_hands_over(exchange: Exchange):
-    exchange.execute(Deposit("fix", 1, tenant_owner("FIX ANN->SERIATIM", "gateway"), "USD", 55))
+    exchange.administer(Deposit("fix", 1, tenant_owner("FIX ANN->SERIATIM", "gateway"), "USD", 55))
     for clients, warning in (('[client.ANN]\nuser = "firm"\n', STRANDED), ("[client.ANN]\n", INHERITED)):
         configure(exchange, "fix", clients)
-        wait_for(lambda: has_logged(exchange.fix_gateway, warning))  # noqa: B023
-    assert "55.00 USD" in str(exchange.fix_gateway.log)
-    exchange.fix_gateway.log.clear()
+        wait_for(lambda: has_logged(exchange.fix, warning))  # noqa: B023
+    assert "55.00 USD" in str(exchange.fix.log)
+    exchange.fix.log.clear()
     configure(exchange, "fix", '[client.ANN]\nuser = "firm"\n', restarts=True)
-    wait_for(lambda: has_logged(exchange.fix_gateway, STRANDED))
+    wait_for(lambda: has_logged(exchange.fix, STRANDED))
 
 
 def test_a_statement_has_the_owners_postings_from_every_session(exchange: Exchange):
@@ -153,9 +153,9 @@ def test_a_statement_has_the_owners_postings_from_every_session(exchange: Exchan
         Withdraw("wire", 3, "firm", "USD", 30, account=9),
         Withdraw("wire", 4, "firm", "USD", "0.5", account=9),
     ):
-        exchange.execute(command)
+        exchange.administer(command)
     assert get(exchange, "/balances", "viewer")[-1]["withdrawing"] == "30.50"
-    exchange.execute(SettleWithdrawal("wire", 5, 3, paid=True))
+    exchange.administer(SettleWithdrawal("wire", 5, 3, paid=True))
     exchange.web.order("sell", 1, "200", who="bob", account=7, instrument="ETH/USD")
     with Client(exchange.client("firm").config) as native:
         native.call(NewOrder(1, 3, Side.BUY, 1, 20_000, account=9))

@@ -63,7 +63,7 @@ def empty_disk(deployment: Deployment, web: HttpClient) -> Iterator[None]:
     node = deployment.node
     deployment.recorder.stop(), node.stop()
     wait_for(lambda: web.request("GET", "/ready").status == 503)
-    shutil.rmtree(node.journal), shutil.rmtree(node.folder / "log")
+    shutil.rmtree(node.journal), shutil.rmtree(deployment.venue.log)
     yield
     node.start(), deployment.recorder.start()
     get(web, "/ready")
@@ -129,7 +129,7 @@ def test_a_logon_pending_during_a_restore_drops_lost_instruments(venue: Venue, t
     deployment.recorder.stop(), node.kill()
     with ThreadPoolExecutor() as threads:
         first_request = threads.submit(get, web, "/orders", "viewer")  # before the gateway notices
-        shutil.rmtree(node.journal), shutil.rmtree(node.folder / "log")
+        shutil.rmtree(node.journal), shutil.rmtree(deployment.venue.log)
         (tmp_path / "copy").rename(node.journal)
         node.start(), deployment.recorder.start()
         assert first_request.result().status == 200
@@ -238,7 +238,7 @@ def test_profit_and_history_continue_through_a_bust_and_an_amendment(venue: Venu
     assert position_after("BOX", "buy", 2, "10.00") == "BOX 2 10.00 20.00 0.00"
     assert position_after("BOX", "buy", 1, "11.00") == "BOX 3 10.33333333 31.00 0.00"
     assert position_after("BOX", "sell", 5, "12.00") == "BOX -2 12.00 -24.00 5.00"
-    with deployment.node.client() as operator:
+    with deployment.operator() as operator:
         administer(operator, BustTrade(history(web, "executions", "few")[1]["trade_id"]))
         administer(operator, AmendInstrument(10, Instrument(11, "BAY", Decimal("0.005"), Decimal("0.5"))))
     assert position_after("BAY", "buy", 3, "10.005") == "BAY 0.0 0.000 9.985"  # 60 - 20 - 30.015

@@ -79,7 +79,7 @@ def test_a_change_or_a_cancel_under_a_key_is_executed_once(web: HttpClient):
 
 def operate(http: Deployment, web: HttpClient, command: Any) -> None:
     """Execute an operator's command, and make the gateway look the instruments up."""
-    with http.node.client() as operator:
+    with http.operator() as operator:
         administer(operator, command)
     web.request("GET", "/instruments")
 

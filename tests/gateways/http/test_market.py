@@ -148,7 +148,7 @@ def test_bars_and_statistics_drop_busted_trades_and_survive_restarts(tmp_path: P
 
         def bust(*trades: dict[str, Any]) -> None:
             """Bust trades, and check the gateway's bars and statistics against the remaining ones."""
-            with venue.deployment.node.client() as operator:
+            with venue.deployment.operator() as operator:
                 for busted in trades:
                     administer(operator, BustTrade(busted["trade_id"]))
                     valid.remove(busted)
@@ -163,7 +163,7 @@ def test_bars_and_statistics_drop_busted_trades_and_survive_restarts(tmp_path: P
             for side, who in (("buy", "alice"), ("sell", "bob")):
                 order = {"instrument": "OAK", "side": side, "quantity": 2, "price": price}
                 assert venue.web.request("POST", "/orders", order, who=who).status == 201
-        with venue.deployment.node.client() as operator:
+        with venue.deployment.operator() as operator:
             for ticks in (5_200, 4_800):
                 administer(operator, ReportTrade(1, ticks, 2))
         valid = wait_for(lambda: len(trades := get("trades")) == 8 and trades)

@@ -34,7 +34,7 @@ BROWSER = {"Origin": "http://127.0.0.1"}
 @pytest.fixture(scope="module")
 def profiled(http: Deployment) -> Iterator[tuple[HttpClient, list[object]]]:
     """A gateway in a thread, and the code of each Python function that its event loop calls."""
-    config = read_config(http.node.folder / "http.toml", http.aeron_dir)
+    config = read_config(http.folder / "http.toml", http.aeron_dir)
     keys = tuple(replace(key, orders_per_second=999_999) for key in config.keys)
     calls, ended, started = [], threading.Event(), Future()
 
@@ -157,7 +157,7 @@ def test_a_websocket_message_may_be_fragmented_up_to_the_size_limit(web: HttpCli
 
 @pytest.mark.system
 def test_a_shutdown_completes_the_orders_in_progress_and_closes_websockets(http: Deployment):
-    with http.another_gateway("--config", str(http.node.folder / "http.toml"), protocol="http") as other:
+    with http.another_gateway("--config", str(http.folder / "http.toml"), protocol="http") as other:
         web, body = HttpClient(other.gateway.port), json.dumps(ORDER).encode()
         with trading(web, who="slow") as client, closing(HTTPConnection("127.0.0.1", web.port, TIMEOUT_S)) as slow:
             headers = {"Authorization": f"Bearer {KEYS['slow']}", "Content-Length": len(body), "Expect": "100-continue"}
@@ -175,14 +175,14 @@ def test_a_shutdown_completes_the_orders_in_progress_and_closes_websockets(http:
 def test_a_shutdown_responds_to_the_websocket_orders_in_flight(tmp_path: Path):
     with http_venue(tmp_path) as (http, web), trading(web) as client, trading(web) as idle:
         assert call(client, PLACE)["status"] == 201
-        http.node.pause()
+        http.venue.pause_node()
         client.send(json.dumps(PLACE))
         assert client.ping().wait(TIMEOUT_S)
         http.gateway.process.terminate()
         with pytest.raises(ConnectionClosed, match="1012"):
             idle.recv(TIMEOUT_S)
         client.send(json.dumps(PLACE))  # too late
-        http.node.resume()
+        http.venue.resume_node()
         assert json.loads(client.recv(TIMEOUT_S))["status"] == 201
         with pytest.raises(ConnectionClosed, match="1012"):
             client.recv(TIMEOUT_S)

@@ -342,7 +342,7 @@ def test_killing_gateway_and_node_loses_and_duplicates_nothing(crashing: tuple[D
 def test_the_outcome_of_a_timed_out_request_can_be_queried(crashing: tuple[Deployment, HttpClient]):
     deployment, web = crashing
     assert web.order("buy", 1, "94.00").status == 201
-    deployment.node.pause()
+    deployment.venue.pause_node()
     late = web.order("buy", 2, "94.00", client_order_id="late")
     assert (late.status, late.body["error"]) == (504, "outcome_unknown")
     deployment.node.kill()
@@ -402,12 +402,12 @@ def test_concurrent_queries_of_one_outcome_all_get_a_response(crashing: tuple[De
     assert web.order("buy", 1, "50.00", who="bob").status == 201
     with ExitStack() as stack:
         connections = [stack.enter_context(closing(HTTPConnection("127.0.0.1", web.port, 20))) for _ in range(2)]
-        deployment.node.pause()
+        deployment.venue.pause_node()
         for connection in connections:
             connection.request("GET", "/outcomes/1", headers={"Authorization": f"Bearer {KEYS['bob']}"})
         for _ in range(5):  # the gateway has read both queries by then
             web.request("GET", "/key")
-        deployment.node.resume()
+        deployment.venue.resume_node()
         first, second = (connection.getresponse().read() for connection in connections)
     assert first == second
 

@@ -191,7 +191,7 @@ def test_the_chart_shows_earlier_and_live_trades(browser: Browser, venue: Market
         await_last_bar()
     trade(venue, 1, "50.30")
     browser.until("document.querySelector('#bar').innerText.includes('C 50.30')")
-    with venue.deployment.node.client() as operator:
+    with venue.deployment.operator() as operator:
         administer(operator, BustTrade(venue.query("OAK/trades").body[-1]["trade_id"]))
     browser.until("document.querySelector('#bar').innerText.includes('C 50.25')")
 
@@ -259,7 +259,7 @@ def test_the_page_follows_its_instrument_through_a_rename_a_bust_and_a_delisting
     venue.web.order("buy", 2, "9.00", instrument="PINE", who="bob")
     venue.web.order("sell", 1, "9.00", instrument="PINE")
     venue.web.order("sell", 2, "7.01", instrument="PINE")
-    with venue.deployment.node.client() as operator:
+    with venue.deployment.operator() as operator:
         administer(operator, AmendInstrument(20, Instrument(21, "PINES", Decimal("0.02"), Decimal(1))))
         await_text(browser, "#entry", "PINE was renamed to PINES.")
         await_text(browser, "#statistics", "High 9.00 Low 7.01 Volume 3")
@@ -325,7 +325,7 @@ def test_the_ticket_predicts_the_venues_fee_and_hold_and_balances_stay_current(t
         browser.until(f"document.querySelector('{selector}').innerText.replace(/\\s+/g, ' ').includes('{text}')")
 
     alice, bob = tenant_owner("http alice"), tenant_owner("http bob")
-    with market(tmp_path) as venue, venue.deployment.node.client() as operator:
+    with market(tmp_path) as venue, venue.deployment.operator() as operator:
         log_in(browser, venue.web.port, KEYS["alice"])
         assert not browser.run("/Fee|Balances|Available/.test(document.body.innerText)")
         for command in (

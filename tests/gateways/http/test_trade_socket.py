@@ -152,7 +152,7 @@ def test_reads_follow_a_session_that_another_client_holds(http: Deployment, web:
 def test_a_second_gateway_answers_reads_alike_and_cancels_nothing(tmp_path: Path):
     with (
         http_venue(tmp_path) as (http, web),  # its trades would change the positions on the shared venue
-        http.another_gateway("--config", str(http.node.folder / "http.toml"), protocol="http") as other,
+        http.another_gateway("--config", str(http.folder / "http.toml"), protocol="http") as other,
     ):
         second = HttpClient(other.gateway.port)
         with trading(web, 0) as client:
@@ -245,7 +245,7 @@ def test_cancel_on_disconnect_survives_a_gateway_crash_and_spares_later_orders(h
 
 @pytest.mark.system
 def test_a_gateway_that_takes_over_a_session_keeps_cancel_on_disconnect(http: Deployment, web: HttpClient):
-    config = "--config", str(http.node.folder / "http.toml")
+    config = "--config", str(http.folder / "http.toml")
     with http.another_gateway(*config, protocol="http") as other, trading(web, 1) as client:
         call(client, PLACE)
         assert HttpClient(other.gateway.port).order("buy", 1, "49.00").status == 201

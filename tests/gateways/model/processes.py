@@ -2,20 +2,20 @@
 
 import signal
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
-from seriatim.auth.keys import read_key, write_key
 from seriatim.marketdata import JournalBooks
 from seriatim.schemas import Side
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.node import SupervisedNode
 from seriatim.venue.supervisor.services import SMALL_LOG, GatewayProcess
-from seriatim.venue.supervisor.venue import SupervisedVenue
+from seriatim.venue.supervisor.venue import Stage
 from tests.gateways.model.listings import Listing
-from tests.gateways.model.settings import KEY_FILE, Settings
+from tests.gateways.model.settings import Settings
+from tests.venue import Venue
 from tests.waiting import TIMEOUT_S, wait_for
 
 OLD_LOGIC = "--logic-version", "6"
@@ -70,24 +70,19 @@ class Processes:
 @contextmanager
 def running_venue(folder: Path, listings: Sequence[Listing], has_second_gateway: bool) -> Iterator[Processes]:
     """Start a venue. Its instruments are defined under the old logic version, so they may share a symbol."""
-    write_key(key_file := folder / KEY_FILE)
     (settings := Settings(folder)).write()
-    with SupervisedVenue(folder) as venue:
-        venue.add_driver()
-        node = venue.add_node("--segment-mib", "4", "--key-file", str(key_file))
-        node.key = read_key(key_file)
-        node.command += OLD_LOGIC
+    fix, http = (("--config", str(settings.path(name))) for name in ("fix", "http"))
+    parts = {"recorder": SMALL_LOG, "publisher": (), "fix": fix}
+    parts["http"] = *http, "--market-data", f"127.0.0.1:{free_port()}"
+    venue = Venue(folder, node=("--segment-mib", "4"), users={}, separate_driver=True, listing=(), **parts)
+    gateways = [venue.http]
+    if has_second_gateway:
+        gateways.append(venue.add("second http", GatewayProcess(venue.aeron_dir, *http, protocol="http")))
+    with closing(venue):
+        venue.node.command += OLD_LOGIC
+        venue.start(Stage.NODES)
+        venue.administer(*(listing.definition for listing in listings))
+        venue.node.stop()
+        del venue.node.command[-len(OLD_LOGIC) :]
         venue.start()
-        node.administer(*(listing.definition for listing in listings))
-        node.stop()
-        del node.command[-len(OLD_LOGIC) :]
-        venue.add_recorders(*SMALL_LOG, "--key-file", str(key_file))
-        fix, http = (venue.add_gateway(name, "--config", str(settings.path(name))) for name in ("fix", "http"))
-        venue.add_publishers()
-        http.command += "--market-data", f"127.0.0.1:{free_port()}"
-        ports = [http.port]
-        if has_second_gateway:
-            second = GatewayProcess(venue.aeron_dir, "--config", str(settings.path("http")), protocol="http")
-            ports.append(venue.add("second http", second).port)
-        venue.start()
-        yield Processes(node, fix, http, ports, settings)
+        yield Processes(venue.node, venue.fix, venue.http, [each.port for each in gateways], settings)

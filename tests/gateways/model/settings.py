@@ -13,7 +13,7 @@ KEY_SETTINGS = {
 }
 """The settings of each holder's API key. Bob is a tenant."""
 CLIENT_SETTINGS = {"DESK": "", "HUB": "", "PROBE": "", "AUDIT": 'drop-copy-of = ["DESK", "HUB"]'}
-KEY_FILE = "venue.key"
+KEY_FILE = "operator.key"
 
 
 @dataclass

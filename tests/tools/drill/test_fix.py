@@ -41,7 +41,7 @@ def records(tmp_path_factory: pytest.TempPathFactory) -> list[SessionRecord]:
 @pytest.mark.smoke
 def test_a_double_kill_restarts_both_victims_and_no_other_process(tmp_path: Path):
     with deployed(tmp_path) as venue:
-        processes = venue.node.venue, venue.gateway, venue.recorder
+        processes = venue.node, venue.gateway, venue.recorder
         before = [popen(process) for process in processes]
         FixRun(*processes, traders=[]).kill([RECORDER, GATEWAY])
         assert [process.poll() for process in before] == [None, -signal.SIGKILL, -signal.SIGKILL]
