@@ -1,4 +1,4 @@
-"""The package's top-level names, which are imported lazily."""
+"""The public names are those of the committed list, and the package's top-level names are imported lazily."""
 
 import subprocess
 import sys
@@ -22,6 +22,7 @@ from seriatim.recorder.follow.subscription import subscribe
 from seriatim.sequencer.node import Node
 from seriatim.sequencer.replica import Replica
 from seriatim.services import Service
+from tests import public_names
 from tests.waiting import TIMEOUT_S
 
 PUBLIC = {
@@ -50,7 +51,13 @@ PUBLIC = {
 }
 
 
-def test_the_public_names_are_exactly_these():
+def test_the_public_names_are_those_of_the_committed_list():
+    current, committed = set(public_names.listing()), set(public_names.COMMITTED.read_text().splitlines())
+    changes = {"added": sorted(current - committed), "removed": sorted(committed - current)}
+    assert changes == {"added": [], "removed": []}, "if this is meant, run `python -m tests.public_names`"
+
+
+def test_the_top_level_names_are_exactly_these():
     assert sorted(seriatim.__all__) == sorted(PUBLIC)
     assert {name: getattr(seriatim, name) for name in seriatim.__all__} == PUBLIC
     assert set(PUBLIC) <= set(dir(seriatim))
