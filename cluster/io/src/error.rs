@@ -5,8 +5,8 @@ use journal::recovery::Damage;
 use sequencer::replica::Replica;
 use sequencer_io::error::{Code, Error};
 
-const KEEP_STOPPED: &str = "This member's vote could lose committed commands, so keep it stopped, and run \
-    `seriatim cluster replace`, or `seriatim cluster join` in a new directory";
+const KEEP_STOPPED: &str = "This member's vote could lose committed commands, so keep it stopped, and replace it \
+    with `seriatim cluster join` in a new directory";
 
 /// Describes the failure of a duty cycle.
 pub fn member_error(error: MemberError, replica: Option<&Replica>) -> Error {

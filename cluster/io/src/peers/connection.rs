@@ -47,7 +47,7 @@ impl From<stream::Error> for Failure {
 
 impl fmt::Display for Failure {
     fn fmt(&self, formatter: &mut fmt::Formatter) -> fmt::Result {
-        let advice = "Each member needs its own certificate from the same `seriatim cluster init`";
+        let advice = "Each member needs its own certificate from the authority in the cluster's ca.pem";
         match self {
             Self::Gap => write!(formatter, "frames were lost"),
             Self::Tls(error @ rustls::Error::InvalidCertificate(_)) => write!(formatter, "{error}. {advice}"),
