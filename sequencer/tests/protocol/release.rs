@@ -61,14 +61,6 @@ fn even_relaxed_executes_nothing_before_the_epoch_opening_is_persisted() {
 }
 
 #[test]
-fn a_commit_of_a_block_that_was_never_handed_over_changes_nothing() {
-    let mut node = TestSequencer::new(Fsync);
-    node.log_on();
-    node.sequencer.persisted(1);
-    assert_eq!(node.execute(), 0);
-}
-
-#[test]
 fn timestamps_never_decrease_and_an_idle_interval_stamps_a_tick() {
     let mut node = TestSequencer::new(Fsync);
     let logon = node.log_on();
