@@ -1,6 +1,6 @@
 //! Prints the best prices and the trades of one instrument from the market data feed, until a number of trades.
 //!
-//! cargo run --example book -- SYMBOL TRADES
+//! Run it beside `seriatim up`: cargo run --package seriatim-rust --example book -- SYMBOL TRADES
 
 use seriatim_client::Side;
 use seriatim_client::marketdata::{Receiver, ReceiverConfig, Update, UpdateKind};

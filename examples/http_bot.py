@@ -1,6 +1,6 @@
-"""A market maker for the HTTP gateway. It needs only the package `websockets`.
+"""A market maker for the HTTP gateway. It needs only the package `websockets`. Run it beside `seriatim up`:
 
-    SERIATIM_API_KEY=srt_... python examples/http_bot.py http://127.0.0.1:8080 OAK 100.00
+    SERIATIM_API_KEY=$(cat my-venue/http.key) python examples/http_bot.py http://127.0.0.1:8080 OAK 100.00
 
 It quotes both sides around that price, and moves its quotes against its position after each fill. However it ends, the
 venue cancels all orders of its key.

@@ -1,4 +1,7 @@
-"""An asyncio market maker. It quotes around the last trade, and leans against its position. Ctrl-C ends it."""
+"""An asyncio market maker. It quotes around the last trade, and leans against its position.
+
+Run it beside `seriatim up` until Ctrl-C, or against a recorded day with `seriatim journal backtest`.
+"""
 
 import asyncio
 from contextlib import suppress

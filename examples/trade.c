@@ -1,4 +1,4 @@
-// Two sessions trade in instrument 1. Usage: `trade [KEY_FILE]`; see docs/guides/rust-and-c.md.
+// Two sessions trade in instrument 1. Run `trade [KEY_FILE]` beside `seriatim up`; see docs/guides/rust-and-c.md.
 
 #include <inttypes.h>
 #include <stdio.h>
