@@ -1,6 +1,5 @@
 """The jar as a user gets it: installed by Maven, and used by the guide's project outside the checkout."""
 
-import os
 import re
 import shutil
 import subprocess
@@ -10,14 +9,17 @@ from pathlib import Path
 import pytest
 
 from seriatim.schemas.sbe_tool import fetch_command
-from tests.bus.bus_help import instrument, small_node
+from tests.bus.bus_help import small_node
 from tests.cargo import ROOT
 from tests.java import pipelined_rate
 from tests.java.java_client import BUILD_TIMEOUT_S, JavaProgram, build, build_lock, jar
 from tests.java_programs import BUILD
+from tests.root.page_reader import Reader
+from tests.root.page_reader import blocks as runnable_blocks
 
 pytestmark = [pytest.mark.system, pytest.mark.timeout(BUILD_TIMEOUT_S)]
 GUIDE = (ROOT / "docs/guides/java.md").read_text()
+PROGRAMS = "Trade", "Subscribe"
 OPERATOR = Path(__file__).with_name("Operator.java")
 SNIPPETS = """
 import java.nio.file.Path;
@@ -39,32 +41,35 @@ def blocks(language: str) -> list[str]:
     return re.findall(rf"^```{language}\n(.*?)^```", GUIDE, re.DOTALL | re.MULTILINE)
 
 
-def test_a_maven_project_outside_the_checkout_trades_with_the_guides_example(tmp_path: Path):
+def test_a_maven_project_outside_the_checkout_trades_and_subscribes_as_the_guide_shows(tmp_path: Path):
     (tmp_path / "src/main/java").mkdir(parents=True)
     (tmp_path / "pom.xml").write_text(blocks("xml")[0])
-    (tmp_path / "src/main/java/Trade.java").write_text(blocks("java")[0])
-    install, (run, *output) = (block.removeprefix("$ ").splitlines() for block in blocks("console")[:2])
+    for name, text in zip(PROGRAMS, blocks("java"), strict=False):
+        (tmp_path / f"src/main/java/{name}.java").write_text(text)
+    install, *runs = (block.removeprefix("$ ").splitlines() for block in blocks("console"))
+    assert len(runs) == len(PROGRAMS)
     repository = BUILD / "repository"  # it keeps Maven's plugins between runs
     options = "-q", "-B", f"-Dmaven.repo.local={repository}"
-    with build_lock():
+    with build_lock(), Reader(tmp_path) as reader:
         try:
             build(*install[0].split(), *options, "-Dcargo.profile=quick")
-            with small_node(tmp_path / "journal") as node:
-                node.administer(instrument())
-                environment = {**os.environ, "AERON_DIR": node.aeron_dir}
+            for block in runnable_blocks(GUIDE):  # they start the venue, and publish
+                reader.run(block)
+            for run, *output in runs:
                 command = [*run.split(), *options]
                 result = subprocess.run(
-                    command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=False
+                    command, cwd=tmp_path, env=reader.environment, capture_output=True, text=True, check=False
                 )
+                printed = re.sub(r"\x1b\[0m", "", result.stdout).splitlines()
+                assert (result.returncode, printed) == (0, output), result.stderr
+            reader.stop_servers()
         finally:
             shutil.rmtree(repository / "seriatim", ignore_errors=True)
-    assert (result.returncode, re.sub(r"\x1b\[0m", "", result.stdout).splitlines()) == (0, output), result.stderr
 
 
 def test_the_guides_other_examples_compile(tmp_path: Path):
-    methods = (
-        f"void example{index}() throws Exception {{\n{text}}}\n" for index, text in enumerate(blocks("java")[1:])
-    )
+    fragments = blocks("java")[len(PROGRAMS) :]
+    methods = (f"void example{index}() throws Exception {{\n{text}}}\n" for index, text in enumerate(fragments))
     (tmp_path / "Snippets.java").write_text(SNIPPETS % "".join(methods))
     build("javac", "-cp", jar(), tmp_path / "Snippets.java")
 

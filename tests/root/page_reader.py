@@ -25,7 +25,7 @@ ROOT = Path(__file__).parents[2]
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.DOTALL | re.MULTILINE)
 PYTHON_FILE = re.compile(r"# ([\w/-]+\.py)\n")
 """The first line of a block that the reader saves, instead of running it."""
-TOML_FILE = re.compile(r"# (add to )?(\S+)\n")
+SETTINGS_FILE = re.compile(r"# (add to )?(\S+)\n")
 STOP_COMMENT = re.compile(r"#.*Ctrl-C")
 """A line of a shell block that is only such a comment stops all servers."""
 PRINTS = re.compile(r"\s*prints ((?:`[^`]+`(?:,? and |, )?)+)")
@@ -36,7 +36,8 @@ TESTS_TIMEOUT_S = 240
 PYTEST = "env", "PYTEST_DISABLE_PLUGIN_AUTOLOAD=1", "PYTEST_ADDOPTS=-p seriatim", sys.executable, "-m", "pytest"
 """Pytest with only the plugin that a reader has. The others are slow to load."""
 SERVERS = {"up", "node", "driver", "recorder", "marketdata", "gateway", "service", "book", "trades"}
-ONE_SHOT_WORDS = {"--once", "--at", "--since", "--until", "--against", "--help", "key", "list"}
+ONE_SHOT_WORDS = {"--once", "--at", "--since", "--until", "--against", "--help", "key", "list", "status"}
+ONE_SHOT_WORDS |= {"retire", "skip", "rename", "admit"}
 SILENT_SERVERS = {"book", "trades"}
 """Servers that log no start message."""
 
@@ -58,8 +59,8 @@ signal.setitimer(signal.ITIMER_PROF, 3)
 BUILD_PROGRAMS = {"make", "cargo", "cd", "pip", "git", "pytest", "source", "install", "python", "python3"}
 """Programs that build, test or change the machine. They are skipped here; CI runs them."""
 
-CERTIFICATE_PROGRAMS = {"keytool", "openssl"}
-"""Programs that need certificates. They are skipped here; tests/gateways/fix/test_tls.py runs them."""
+KEY_STORE_COMMANDS = "keytool ", "openssl pkcs12 "
+"""Commands that need a client's certificate. They are skipped here; tests/gateways/fix/test_tls.py runs them."""
 
 
 class Block(NamedTuple):
@@ -82,7 +83,7 @@ def blocks(page: str) -> Iterator[Block]:
     """Yield the runnable blocks of a page, in order."""
     matches = list(BLOCK.finditer(page))
     for match, following in zip_longest(matches, matches[1:]):
-        if match[1] not in ("python", "sh", "toml"):
+        if match[1] not in ("python", "sh", "toml") and not (match[1] == "ini" and SETTINGS_FILE.match(match[2])):
             continue
         prints = None
         if sentence := PRINTS.match(page, match.end()):
@@ -153,8 +154,8 @@ class Reader:
             if self.checks_commands and block.prints:
                 check_excerpt(block.prints, printed)
             return
-        if block.language == "toml":
-            file_name = TOML_FILE.match(block.text)
+        if block.language in ("toml", "ini"):
+            file_name = SETTINGS_FILE.match(block.text)
             assert file_name, "the first line is a comment that names the file"
             self._save(file_name[2], block.text, append=bool(file_name[1]))
             return
@@ -199,7 +200,9 @@ class Reader:
         words = shlex.split(line, comments=True)
         while words and "=" in words[0]:
             del words[0]  # an environment variable
-        if not words or Path(words[0]).name in BUILD_PROGRAMS | CERTIFICATE_PROGRAMS:
+        if len(words) == 2 and words[0] == "pytest" and self.checks_commands:
+            return self._run_to_completion([*PYTEST, "--rootdir", ".", words[1]], TESTS_TIMEOUT_S)
+        if not words or Path(words[0]).name in BUILD_PROGRAMS or line.startswith(KEY_STORE_COMMANDS):
             return ""
         if Path(words[0]).name == "seriatim" and len(words) > 1:
             parse(words[1:])

@@ -9,14 +9,10 @@ import pytest
 from page_reader import BLOCK, Reader, blocks, pages, parse
 
 from tests.dataset.scripted_day import trading_day
-from tests.golden.test_golden import unpacked
 
 pytestmark = pytest.mark.system
 
-PAGES_NEEDING_A_JOURNAL = {"guides/moments", "guides/recorder"}
-"""Pages that assume an existing `my-journal` with trades."""
-
-PAGES_WITH_CHECKED_COMMANDS = ("guides/",)
+PAGES_WITH_CHECKED_COMMANDS = "guides/", "operations/", "start/tutorial"
 """Prefixes of the pages that show the real output of their commands."""
 
 INLINE_COMMAND = re.compile(r"`seriatim ([^`…|]+)`")
@@ -25,11 +21,8 @@ INLINE_COMMAND = re.compile(r"`seriatim ([^`…|]+)`")
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("page", [name for name, path in pages().items() if any(blocks(path.read_text()))])
 def test_the_examples_of_a_page_run_as_shown(page: str, tmp_path: Path):
-    if page in PAGES_NEEDING_A_JOURNAL:
-        unpacked("numbered", tmp_path).rename(tmp_path / "my-journal")
     if page == "guides/journal-questions":
-        for name, commands in (("monday", 1500), ("tuesday", 300)):
-            trading_day(commands).write(tmp_path / name)
+        trading_day(1500).write(tmp_path / "monday")
     if page == "reference/codecs":
         schema = next(text for language, text in BLOCK.findall(pages()[page].read_text()) if language == "xml")
         (tmp_path / "quotes.xml").write_text(schema)
