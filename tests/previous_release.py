@@ -2,7 +2,8 @@
 
 import os
 import subprocess
-from contextlib import AbstractContextManager
+from collections.abc import Iterator
+from contextlib import contextmanager
 from functools import cache
 from unittest.mock import patch
 
@@ -30,6 +31,8 @@ def previous_version() -> tuple[int, ...]:
     return tuple(map(int, previous_output("--version").splitlines()[0].split()[-1].split(".")[:2]))
 
 
-def previous_hosts() -> AbstractContextManager[object]:
+@contextmanager
+def previous_hosts() -> Iterator[None]:
     """In this context, that release creates, joins and starts hosts, and runs their commands."""
-    return patch.multiple("tests.cluster.hosts", SERIATIM=COMMAND, output_of=previous_output)
+    with patch("tests.venue.up.SERIATIM", COMMAND), patch("tests.cluster.hosts.output_of", previous_output):
+        yield

@@ -29,3 +29,10 @@ def hanging(*members: SupervisedMember) -> Iterator[None]:
     finally:
         for trigger in triggers:
             trigger.unlink()
+
+
+def allow_hanging(*members: SupervisedMember) -> None:
+    """Prepare members for `hanging`, before they start."""
+    for member in members:
+        environment = failing_disk(member.journal, member.journal.with_name("hang"))
+        member.command[:0] = ["env", *map("=".join, environment.items())]

@@ -14,7 +14,7 @@ from seriatim import Client, subscribe
 from seriatim.client import Link
 from seriatim.engine import COMMAND, CancelOn, CommandKind, ConfigureSession, NewOrder, OrdType, Side, TimeInForce
 from seriatim.metrics.counters import counts
-from tests.gateways.customer_venue import CustomerVenue, customer_venue
+from tests.gateways.customer_venue import CustomerVenue
 from tests.gateways.deployment import LongTimeoutClient
 from tests.waiting import TIMEOUT_S, wait_for
 
@@ -51,7 +51,7 @@ IOC = {"instrument": "OAK", "side": "buy", "quantity": 1, "price": 1, "time_in_f
 
 def run_sessions(venue: CustomerVenue) -> None:
     """Each session takes an owner, a risk entry, a key and an order."""
-    with Link(venue.config) as link:
+    with Link(venue.client_config()) as link:
         for _ in range(SESSIONS):
             with closing(link.session(on_behalf_of="alice")) as session:
                 session.submit(ConfigureSession(CancelOn.DISCONNECT))
@@ -60,10 +60,13 @@ def run_sessions(venue: CustomerVenue) -> None:
 
 def run_connections(venue: CustomerVenue, api_key: str, name: str) -> None:
     for number in range(CONNECTIONS):
-        with Client(venue.config) as client, subscribe("news", start="now", config=venue.config) as news:
+        with (
+            Client(venue.client_config()) as client,
+            subscribe("news", start="now", config=venue.client_config()) as news,
+        ):
             client.publish("news", b"hello")
             assert news.receive(TIMEOUT_S).payload == b"hello"
-        with LongTimeoutClient("127.0.0.1", venue.ports[1], sender="DESK", target="SERIATIM") as firm:
+        with LongTimeoutClient("127.0.0.1", venue.ports["fix"], sender="DESK", target="SERIATIM") as firm:
             for order in range(FIX_ORDERS // CONNECTIONS):
                 terms = {55: "OAK", 54: 1, 38: 1, 40: 2, 44: 1, 59: 3, 60: datetime.now(UTC)}
                 firm.send("D", {11: f"{name}-{number}-{order}", **terms})
@@ -80,7 +83,7 @@ def run_trades_and_messages(venue: CustomerVenue) -> None:
     rows["kind"], rows["instrument"], rows["quantity"], rows["price"] = CommandKind.NEW_ORDER, OAK, 1, 100
     rows["ord_type"], rows["time_in_force"] = OrdType.LIMIT, TimeInForce.GOOD_TILL_CANCEL
     rows["cl_ord_id"], rows["side"] = np.arange(len(rows)) + 1, np.tile([Side.BUY, Side.SELL], TRADES)
-    with Client(venue.config) as client:
+    with Client(venue.client_config()) as client:
         client.publish_many("ticks", [bytes(100)] * MESSAGES, key="batch")
         while len(rows):
             rows = rows[client.send(rows) :]
@@ -99,7 +102,7 @@ def settle(venue: CustomerVenue) -> None:
     """Wait until everything has expired, and the snapshots and the retention have passed that point."""
     wait_for(lambda: entries(venue, "sessions") <= LASTING_SESSIONS and not entries(venue, "idempotency_keys"))
     wait_for(lambda: not entries(venue, "orders"))  # the tables are sampled, so a value may predate the last order
-    with Client(venue.config, name="filler") as client:
+    with Client(venue.client_config(), name="filler") as client:
         # The logs then end alike at each measurement, whatever the last round has left of a segment.
         client.publish_many("filler", (os.urandom(10_000) for _ in range(1_200)))
         for _ in range(SNAPSHOTS_HELD + 1):
@@ -158,7 +161,7 @@ def measure_at_rest(venue: CustomerVenue) -> dict[str, int]:
 
 def test_ten_times_the_turnover_leaves_memory_snapshots_and_disk_within_a_fifth(tmp_path: Path):
     sizes = []
-    with customer_venue(tmp_path, venue_file=VENUE_FILE) as venue:
+    with CustomerVenue(tmp_path, venue_file=VENUE_FILE) as venue:
         api_key = (venue.folder / "http.key").read_text().strip()
         for rounds in range(1), range(1, 11):
             for number in rounds:

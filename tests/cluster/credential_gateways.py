@@ -4,21 +4,18 @@ import re
 import uuid
 from collections.abc import Iterator
 from contextlib import contextmanager
+from pathlib import Path
 
 from seriatim.cluster.admin.operations import transfer
-from seriatim.cluster.clients import client_config
 from seriatim.errors import Disconnected, FixLogonRefused
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.http.keys import hash_of
-from seriatim.venue.supervisor.driver import SupervisedDriver
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.services import GatewayProcess
-from seriatim.venue.supervisor.venue import Stage, SupervisedVenue
-from tests.bus.bus_help import instrument
-from tests.cluster.cluster_help import new_cluster
 from tests.command_line import output_of, run_main
 from tests.gateways import deployment
 from tests.gateways.http_venue import HttpClient
+from tests.venue import Venue
 from tests.waiting import TIMEOUT_S
 
 
@@ -34,17 +31,11 @@ def client(name: str) -> str:
     return f'[client.{name}]\npassword = "{secret(name)}"\n'
 
 
-class Venue:
-    def __init__(self, supervised: SupervisedVenue, *options: str) -> None:
-        self.folder = supervised.folder
-        self.cluster = new_cluster(self.folder, options=options, recorder_ports=[free_port() for _ in range(3)])
-        supervised.add_cluster(self.cluster)
-        supervised.add_recorders()
-        self.aeron_dir = supervised.add("driver", SupervisedDriver()).aeron_dir
-        for stage in (Stage.NODES, Stage.GATEWAYS):
-            supervised.start(stage)
-        self.cluster.administer(instrument())
-        self.config = client_config(self.cluster.config, aeron_dir=self.aeron_dir, key=self.cluster.key)
+class CredentialVenue(Venue):
+    """A cluster with recorders, whose members get `options`."""
+
+    def __init__(self, folder: Path, *options: str) -> None:
+        super().__init__(folder, members=3, node=options, recorder=())
 
     def admin(self, line: str, word: str = "") -> str:
         """Run a command with the secret of `word`, and return its warnings."""
@@ -65,7 +56,7 @@ class Venue:
 class Gateway(GatewayProcess):
     """A gateway on a host without a member."""
 
-    def __init__(self, venue: Venue, protocol: str, tables: str = "", *, is_cut_off: bool = False) -> None:
+    def __init__(self, venue: CredentialVenue, protocol: str, tables: str = "", *, is_cut_off: bool = False) -> None:
         self.file = venue.cluster.file.with_name(f"{uuid.uuid4()}.toml")
         self._cluster_text = venue.cluster.file.read_text()
         self.set_cut_off(is_cut_off)

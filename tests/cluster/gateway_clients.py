@@ -224,7 +224,7 @@ def sell_all(seller: Client) -> int:
 def trading(venue: GatewayVenue, fix: FixBuyer, http: HttpBuyer) -> Iterator[Trading]:
     """Trade while the block runs, and a little before and after it. Then check the clients against the journal."""
     stopped, checked, state = Event(), Event(), Trading(fix, http)
-    with Client(venue.config) as seller, fix.firm, ThreadPoolExecutor(4) as pool, ExitStack() as stack:
+    with venue.client() as seller, fix.firm, ThreadPoolExecutor(4) as pool, ExitStack() as stack:
         stack.callback(checked.set)
         stack.callback(stopped.set)
         first_seq = sell_all(seller) + 1

@@ -1,26 +1,20 @@
 """A cluster with two sets of gateways that have the same settings, each on a media driver of its own."""
 
 import shutil
-from collections.abc import Iterator
-from contextlib import contextmanager
-from dataclasses import dataclass
 from pathlib import Path
 
 import numpy as np
 
-from seriatim.client import Client, administer
-from seriatim.cluster.clients import client_config
-from seriatim.config import ClientConfig
-from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
+from seriatim.venue.supervisor.cluster import SupervisedMember
 from seriatim.venue.supervisor.driver import SupervisedDriver
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.process import SupervisedProcess
 from seriatim.venue.supervisor.services import GatewayProcess
 from seriatim.venue.supervisor.venue import Stage, SupervisedVenue
-from tests.bus.bus_help import instrument
-from tests.cluster.cluster_help import journal_events, new_cluster
+from tests.cluster.cluster_help import journal_events
 from tests.gateways.http_venue import HttpClient, write_http_config
-from tests.waiting import TIMEOUT_S, wait_for
+from tests.venue import Venue
+from tests.waiting import wait_for
 
 VENUE = '[venue]\ncluster = "cluster/cluster.toml"\nkey-file = "cluster/operator.key"\n'
 
@@ -41,27 +35,30 @@ class Site:
         return GatewayProcess(self.aeron_dir, *options, protocol=protocol)
 
 
-@dataclass
-class GatewayVenue:
-    supervised: SupervisedVenue
-    cluster: SupervisedCluster
-    recorders: dict[int, SupervisedProcess]
-    publishers: dict[int, SupervisedProcess]
-    sites: tuple[Site, Site]
-    config: ClientConfig
-    """Settings of a client on the second site, which no test disturbs."""
+class GatewayVenue(Venue):
+    """Trades OAK. `fix_clients` holds the `[client.NAME]` tables. No test disturbs the media driver of its clients."""
 
-    def start(self) -> None:
+    def __init__(self, folder: Path, fix_clients: str) -> None:
+        super().__init__(folder, members=3, recorder=(), publisher=())
+        write_http_config(folder, VENUE)
+        (folder / "fix.toml").write_text(VENUE + fix_clients)
+        self.sites = Site(self, "first"), Site(self, "second")
+
+    def recover(self) -> None:
         """Start the processes that are not running, and wait until both sites reach the venue."""
         for stage in (Stage.NODES, Stage.GATEWAYS):
-            self.supervised.start(stage)
+            self.start(stage)
             self.cluster.leader()
         for site in self.sites:
             wait_for(lambda site=site: HttpClient(site.http.port).request("GET", "/ready").status == 200)
 
+    def beside(self, member: SupervisedMember) -> tuple[SupervisedProcess, SupervisedProcess]:
+        """A member's recorder and publisher."""
+        return self.recorders[member.id - 1], self.publishers[member.id - 1]
+
     def kill_machine(self, member: SupervisedMember) -> None:
         """Kill a member, the processes beside it and the first site, and clear their shared memory."""
-        for process in (member, *self.sites[0].processes, self.recorders[member.id], self.publishers[member.id]):
+        for process in (member, *self.sites[0].processes, *self.beside(member)):
             process.kill()
         for aeron_dir in (member.aeron_dir, self.sites[0].aeron_dir):
             shutil.rmtree(aeron_dir)
@@ -69,24 +66,3 @@ class GatewayVenue:
     def journal_events(self, first_seq: int, last_seq: int) -> np.ndarray:
         """Replay a member's journal, and return the events from `first_seq` to `last_seq`."""
         return journal_events(self.cluster, first_seq, last_seq)
-
-
-@contextmanager
-def gateway_venue(folder: Path, fix_clients: str) -> Iterator[GatewayVenue]:
-    """Start a venue that trades OAK. `fix_clients` holds the `[client.NAME]` tables."""
-    with SupervisedVenue(folder) as supervised:
-        cluster = new_cluster(folder, recorder_ports=[free_port() for _ in range(3)], with_publishers=True)
-        supervised.add_cluster(cluster)
-        write_http_config(folder, VENUE)
-        (folder / "fix.toml").write_text(VENUE + fix_clients)
-        recorders, publishers = (
-            dict(enumerate(add(), 1)) for add in (supervised.add_recorders, supervised.add_publishers)
-        )
-        sites = Site(supervised, "first"), Site(supervised, "second")
-        config = client_config(cluster.config, aeron_dir=sites[1].aeron_dir, key=cluster.key, timeout_s=TIMEOUT_S)
-        venue = GatewayVenue(supervised, cluster, recorders, publishers, sites, config)
-        supervised.start(Stage.NODES)
-        with Client(config) as operator:
-            administer(operator, instrument())
-        venue.start()
-        yield venue

@@ -2,35 +2,19 @@
 
 import json
 import re
-import shutil
-import signal
-import subprocess
 import time
 from contextlib import ExitStack, closing, suppress
 from http.client import HTTPConnection
-from os import kill
 from pathlib import Path
 from typing import Any, Self
 from unittest.mock import patch
 
 from seriatim._common.ports import free_ports
-from seriatim.cluster.clients import venue_config
-from seriatim.config import ClientConfig
-from seriatim.venue.supervisor.driver import fresh_aeron_dir
-from tests.command_line import SERIATIM, output_of, run_main
+from tests.command_line import output_of, run_main
+from tests.venue import Up
 from tests.waiting import TIMEOUT_S, wait_for
 
-UP_PORTS = "http", "http-market-data", "fix", "fix-market-data", "metrics"
 NODE_PORTS = "peer", "ingress", "recorder", "publisher"
-
-
-def kill_tree(pid: int) -> None:
-    """Crash a child process and its descendants."""
-    with suppress(FileNotFoundError, ProcessLookupError):
-        children = Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
-        kill(pid, signal.SIGKILL)
-        for child in children:
-            kill_tree(int(child))
 
 
 def request(port: int, path: str, key: str = "", body: object = None, idempotency_key: str = "") -> tuple[int, Any]:
@@ -57,14 +41,14 @@ def trade(port: int, key: str) -> None:
     assert place("sell")["filled"] == "1"
 
 
-class Host:
+class Host(Up):
     """A machine, which keeps its `ports` across starts and joins."""
 
     def __init__(self, folder: Path) -> None:
-        self.folder, self.file, self.aeron_dir, self.id = folder, folder / "cluster.toml", fresh_aeron_dir(), 0
-        self.ports = dict(zip(UP_PORTS + NODE_PORTS, free_ports(9, set(), 2), strict=True))
-        self.log, self._output = Path(f"{folder}.log"), Path(f"{folder}.out")
-        self.process: subprocess.Popen[bytes] | None = None
+        super().__init__(folder, log=Path(f"{folder}.log"))
+        self.file, self.id = folder / "cluster.toml", 0
+        self.ports |= zip(("metrics", *NODE_PORTS), free_ports(5, set(), 2), strict=True)
+        self.options = (f"--metrics=127.0.0.1:{self.ports['metrics']}",)
 
     def port_options(self, *, is_standby: bool = False) -> list[str]:
         return [f"--{name}-port={self.ports[name]}" for name in NODE_PORTS[: 1 if is_standby else None]]
@@ -75,46 +59,10 @@ class Host:
         self.id = result["id"]
         return result
 
-    @property
-    def is_running(self) -> bool:
-        return self.process is not None and self.process.poll() is None
-
-    def start(self, *, wait: bool = True) -> None:
-        """With `wait`, return once its gateways serve, which takes a leader."""
-        addresses = [f"--{name}=127.0.0.1:{self.ports[name]}" for name in UP_PORTS]
-        command = [*SERIATIM, "up", str(self.folder), "--aeron-dir", self.aeron_dir, "--json", *addresses]
-        with self.log.open("a") as log, self._output.open("w") as output:
-            self.process = subprocess.Popen(command, stdout=output, stderr=log)
-        assert not wait or self.locations
-
-    @property
-    def locations(self) -> dict[str, Any]:
-        """Wait for the announcement of `seriatim up`."""
-        wait_for(lambda: self._output.read_text().endswith("\n") or not self.is_running)
-        assert self.is_running
-        return json.loads(self._output.read_text())
-
-    def stop(self) -> None:
-        assert self.process is not None
-        self.process.terminate()
-        assert self.process.wait(TIMEOUT_S) == 0
-
-    def kill(self) -> None:
-        """Lose all processes and the shared memory, as in a power cut."""
-        if self.process is not None and self.is_running:
-            kill_tree(self.process.pid)
-            self.process.wait()
-        shutil.rmtree(self.aeron_dir, ignore_errors=True)
-
     def run(self, *arguments: object) -> str:
         """The output of a command that takes `--cluster`, on this machine."""
         with patch.dict("os.environ", AERON_DIR=self.aeron_dir):
             return output_of(*arguments, "--cluster", self.file)
-
-    def client_config(self, **settings: Any) -> ClientConfig:
-        """The settings of a client on this machine, by default the operator."""
-        key = {} if "key" in settings else {"key_file": self.folder / "operator.key"}
-        return venue_config(self.file, **{"aeron_dir": self.aeron_dir, "timeout_s": TIMEOUT_S, **key, **settings})
 
 
 class Hosts(ExitStack):

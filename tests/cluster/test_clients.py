@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -18,7 +18,7 @@ from seriatim.aeron import Aeron
 from seriatim.client import Client, Link, administer
 from seriatim.client._instruments import instruments
 from seriatim.cluster.admin.operations import transfer
-from seriatim.cluster.clients import client_config, recorders_of, venue_config
+from seriatim.cluster.clients import recorders_of, venue_config
 from seriatim.config import ClientConfig
 from seriatim.engine import CancelOn, ConfigureSession, EventKind
 from seriatim.errors import Disconnected, NoAnswer
@@ -30,20 +30,19 @@ from seriatim.recorder.follow import follow
 from seriatim.schemas import Challenge, Side
 from seriatim.tools.traders.fix import FixTrader
 from seriatim.tools.traders.python import PythonTrader
-from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
+from seriatim.venue.supervisor.cluster import SupervisedMember
 from seriatim.venue.supervisor.helpers import free_port
-from seriatim.venue.supervisor.process import SupervisedProcess
-from seriatim.venue.supervisor.services import SMALL_LOG, GatewayProcess, PublisherProcess, RecorderProcess
-from seriatim.venue.supervisor.venue import Stage, SupervisedVenue
+from seriatim.venue.supervisor.services import SMALL_LOG, PublisherProcess, RecorderProcess
 from tests.bus.bus_help import has_logged, instrument, order, suspended
 from tests.bus.raw_connection import RawConnection
-from tests.cluster.cluster_help import followers, new_cluster, wait_executed
+from tests.cluster.cluster_help import followers, wait_executed
 from tests.cluster.gateway_venue import VENUE
 from tests.cluster.steady_flow import SteadyFlow, http_trader
 from tests.command_line import output_of
 from tests.gateways.deployment import order as fix_order
 from tests.gateways.http_venue import HttpClient, write_http_config
 from tests.recorder.recorder_help import take_until
+from tests.venue import Venue
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = pytest.mark.system
@@ -52,41 +51,25 @@ FAILOVER_BOUND_S = 20.0
 """Time limit for a failover; generous, to allow for a loaded machine."""
 
 
-@dataclass
-class ClusterVenue:
-    """A cluster with a recorder beside each member, and both gateways on the clients' media driver."""
-
-    cluster: SupervisedCluster
-    config: ClientConfig
-    recorders: list[SupervisedProcess]
-    fix: GatewayProcess
-    http: GatewayProcess
-
-    def accepted(self, member: SupervisedMember) -> Counter[int]:
-        """The quantities of the accepted orders in the event log beside a member."""
-        with EventLog(member.event_log) as log:
-            batches = (events.rows for events in log.range(1, log.next_seq - 1))
-            return Counter(int(q) for rows in batches for q in rows["quantity"][rows["kind"] == EventKind.ACCEPTED])
+def accepted_beside(member: SupervisedMember) -> Counter[int]:
+    """The quantities of the accepted orders in the event log beside a member."""
+    with EventLog(member.event_log) as log:
+        batches = (events.rows for events in log.range(1, log.next_seq - 1))
+        return Counter(int(q) for rows in batches for q in rows["quantity"][rows["kind"] == EventKind.ACCEPTED])
 
 
 @pytest.fixture(scope="module")
-def running(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ClusterVenue]:
+def running(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Venue]:
+    """A cluster with a recorder beside each member, and both gateways on the clients' media driver."""
     folder = tmp_path_factory.mktemp("clients")
-    with SupervisedVenue(folder) as venue:
-        venue.add_driver(liveness_s=NODE_SILENCE_S)
-        cluster = venue.add_cluster(new_cluster(folder, with_recorders=True))
-        recorders = venue.add_recorders(*SMALL_LOG)
-        fix = venue.add_gateway("fix", "--cluster", str(cluster.file), "--key-file", str(cluster.key_file))
-        http = venue.add_gateway("http", "--config", str(write_http_config(folder, VENUE)))
-        venue.start(Stage.NODES)
-        venue.administer(instrument())
-        venue.start()
-        config = client_config(cluster.config, aeron_dir=venue.aeron_dir, key=cluster.key, timeout_s=TIMEOUT_S)
-        yield ClusterVenue(cluster, config, recorders, fix, http)
+    fix = "--cluster", folder / "cluster/cluster.toml", "--key-file", folder / "cluster/operator.key"
+    http = "--config", write_http_config(folder, VENUE)
+    with Venue(folder, members=3, recorder=SMALL_LOG, fix=fix, http=http, liveness_s=NODE_SILENCE_S) as venue:
+        yield venue
 
 
 @pytest.fixture
-def venue(running: ClusterVenue) -> Iterator[ClusterVenue]:
+def venue(running: Venue) -> Iterator[Venue]:
     """The shared venue. Paused or stopped members are restored after the test."""
     yield running
     for member in running.cluster.members:
@@ -106,11 +89,11 @@ class FirstSessionPoller(PythonTrader):
 
 
 @pytest.mark.parametrize("fault", ["kill", "pause", "stop"])
-def test_every_order_is_accepted_once_although_the_leader_fails(venue: ClusterVenue, fault: str):
+def test_every_order_is_accepted_once_although_the_leader_fails(venue: Venue, fault: str):
     traders = {
-        "client": PythonTrader(lambda: venue.config),
-        "link": PythonTrader(lambda: venue.config, sessions=3),
-        "polled link": FirstSessionPoller(lambda: venue.config, sessions=3),
+        "client": PythonTrader(venue.client_config),
+        "link": PythonTrader(venue.client_config, sessions=3),
+        "polled link": FirstSessionPoller(venue.client_config, sessions=3),
         "fix": FixTrader(venue.fix.port, sender=fault.upper()),
         "http": http_trader(venue.http.port),
     }
@@ -126,26 +109,27 @@ def test_every_order_is_accepted_once_although_the_leader_fails(venue: ClusterVe
     print(fault, gaps_s)
     assert max(gaps_s.values()) < FAILOVER_BOUND_S
     sent = {quantity for orders in flows.values() for quantity in orders.sent}
-    wait_for(lambda: sent <= venue.accepted(successor).keys())
-    recorded = venue.accepted(successor)
+    wait_for(lambda: sent <= accepted_beside(successor).keys())
+    recorded = accepted_beside(successor)
     assert [quantity for quantity in sent if recorded[quantity] != 1] == []
 
 
-def test_a_client_and_a_link_that_start_during_an_election_wait_for_the_leader(venue: ClusterVenue):
+def test_a_client_and_a_link_that_start_during_an_election_wait_for_the_leader(venue: Venue):
     venue.cluster.leader().kill()
-    with Link(venue.config) as link, Client(venue.config) as client:
+    with Link(venue.client_config()) as link, venue.client() as client:
         for session in (link.session(), client):
             assert session.call(order(1, quantity=10**6))["kind"].tolist() == [EventKind.ACCEPTED]
-        assert addresses_of(venue.config).leaders_recorder == venue.config.recorders[venue.cluster.leader().id - 1]
+        assert (
+            addresses_of(venue.client_config()).leaders_recorder
+            == venue.client_config().recorders[venue.cluster.leader().id - 1]
+        )
 
 
-def test_an_idle_client_and_a_follower_reach_a_member_that_their_cluster_file_lacks(
-    venue: ClusterVenue, tmp_path: Path
-):
+def test_an_idle_client_and_a_follower_reach_a_member_that_their_cluster_file_lacks(venue: Venue, tmp_path: Path):
     cluster, file = venue.cluster, tmp_path / "cluster.toml"
     text, added = cluster.file.read_text(), followers(cluster)[0]
     file.write_text(re.sub(rf"\[member\.{added.id}\](\n.+)+", "", text))
-    settings = {"aeron_dir": venue.config.aeron_dir, "key": cluster.key, "reconnect_s": TIMEOUT_S}
+    settings = {"aeron_dir": venue.client_config().aeron_dir, "key": cluster.key, "reconnect_s": TIMEOUT_S}
     config = venue_config(file, timeout_s=TIMEOUT_S, **settings)
     with Client(config) as client, ExitStack() as stack:
         client.call(ConfigureSession(CancelOn.DISCONNECT))
@@ -161,40 +145,42 @@ def test_an_idle_client_and_a_follower_reach_a_member_that_their_cluster_file_la
         assert take_until(follower, last_seq)["seq"].tolist() == list(range(seq, last_seq + 1))
 
 
-def test_a_link_that_reaches_no_member_follows_its_cluster_file(venue: ClusterVenue, tmp_path: Path):
+def test_a_link_that_reaches_no_member_follows_its_cluster_file(venue: Venue, tmp_path: Path):
     text, file = venue.cluster.file.read_text(), tmp_path / "cluster.toml"
     file.write_text(re.sub(r"endpoint=127.0.0.1:\d+", lambda _: f"endpoint=127.0.0.1:{free_port()}", text))
-    link = Link(venue_config(file, aeron_dir=venue.config.aeron_dir, key=venue.cluster.key, timeout_s=TIMEOUT_S))
+    link = Link(
+        venue_config(file, aeron_dir=venue.client_config().aeron_dir, key=venue.cluster.key, timeout_s=TIMEOUT_S)
+    )
     file.write_text(text)
     with link:
         assert link.session().session
 
 
-def test_a_leader_that_steps_down_challenges_its_clients_again(venue: ClusterVenue):
+def test_a_leader_that_steps_down_challenges_its_clients_again(venue: Venue):
     """Clients treat a new challenge as the end of their logon, so they need not wait for a timeout."""
     leader, paused = venue.cluster.leader(), followers(venue.cluster)
     egress, term = f"aeron:udp?endpoint=127.0.0.1:{free_port()}", leader.counters()["term"]
-    with Aeron(venue.config.aeron_dir) as aeron:
+    with Aeron(venue.client_config().aeron_dir) as aeron:
         connection = RawConnection(aeron, leader.ingress[0], egress)
         connection.connect(egress)
         for member in paused:
             member.pause()
-        connection.send(connection.logon_message(key=venue.config.key))
+        connection.send(connection.logon_message(key=venue.client_config().key))
         assert connection.receive(Challenge).correlation_id == 0
     for member in paused:
         member.resume()
     venue.cluster.leader(after_term=term)
 
 
-def test_a_member_whose_channel_aeron_refuses_is_skipped(venue: ClusterVenue):
+def test_a_member_whose_channel_aeron_refuses_is_skipped(venue: Venue):
     refused = f"aeron:udp?endpoint=127.0.0.1:{free_port()}|interface=127.0.0.1/99"
     with pytest.raises(Disconnected, match="cannot reach the node"):
-        Client(replace(venue.config, members=(refused,))).connect()
-    with Client(replace(venue.config, members=(refused, *venue.config.members))) as client:
+        Client(replace(venue.client_config(), members=(refused,))).connect()
+    with Client(replace(venue.client_config(), members=(refused, *venue.client_config().members))) as client:
         assert client.session
 
 
-def test_a_client_over_ipc_waits_for_its_member_to_lead_or_times_out_with_advice(venue: ClusterVenue):
+def test_a_client_over_ipc_waits_for_its_member_to_lead_or_times_out_with_advice(venue: Venue):
     def config_of(member: SupervisedMember, timeout_s: float) -> ClientConfig:
         return ClientConfig(aeron_dir=member.aeron_dir, key=venue.cluster.key, timeout_s=timeout_s)
 
@@ -216,7 +202,7 @@ def test_a_client_over_ipc_waits_for_its_member_to_lead_or_times_out_with_advice
 
 
 @pytest.mark.parametrize("absent", ["recorder", "member"])
-def test_a_client_asks_the_next_recorder_if_one_is_gone_or_lags(venue: ClusterVenue, absent: str):
+def test_a_client_asks_the_next_recorder_if_one_is_gone_or_lags(venue: Venue, absent: str):
     """The recorder of an absent member uses the clients' media driver, so that it stays reachable."""
     member = followers(venue.cluster)[0]
     channel = f"aeron:udp?endpoint=127.0.0.1:{free_port()}"
@@ -225,16 +211,18 @@ def test_a_client_asks_the_next_recorder_if_one_is_gone_or_lags(venue: ClusterVe
     number = 2 + (absent == "member")
     with ExitStack() as stack:
         if absent == "member":
-            stack.enter_context(RecorderProcess(member.journal, log, aeron_dir=venue.config.aeron_dir, options=options))
+            stack.enter_context(
+                RecorderProcess(member.journal, log, aeron_dir=venue.client_config().aeron_dir, options=options)
+            )
             member.stop()
-        leaders_recorder = venue.config.recorders[venue.cluster.leader().id - 1]
-        with Client(venue.config) as seller:
+        leaders_recorder = venue.client_config().recorders[venue.cluster.leader().id - 1]
+        with venue.client() as seller:
             administer(seller, instrument(number))
             seller.call(order(1, Side.SELL, instrument=number))
             session, last_event = seller.session, seller.last_event
-        with Client(venue.config) as buyer:
+        with venue.client() as buyer:
             buyer.call(order(1, Side.BUY, instrument=number))
-        config = replace(venue.config, recorders=(channel, leaders_recorder))
+        config = replace(venue.client_config(), recorders=(channel, leaders_recorder))
         with Link(config) as link:
             # The response arrives while the session is catching up, and must still be reported after that.
             link.session(session, last_event=last_event).submit(order(2, Side.SELL, instrument=number))
@@ -251,9 +239,9 @@ def test_a_client_asks_the_next_recorder_if_one_is_gone_or_lags(venue: ClusterVe
         assert number in instruments(config)["id"]
 
 
-def test_consumers_beside_a_paused_member_detect_that_its_journal_is_stale(venue: ClusterVenue):
+def test_consumers_beside_a_paused_member_detect_that_its_journal_is_stale(venue: Venue):
     """The recorder and publisher use the clients' driver: they stay reachable but cannot see the member's counters."""
-    member, config, folder = followers(venue.cluster)[0], venue.config, venue.cluster.file.parent
+    member, config, folder = followers(venue.cluster)[0], venue.client_config(), venue.cluster.file.parent
     channel, key = f"aeron:udp?endpoint=127.0.0.1:{free_port()}", ("--key-file", str(venue.cluster.key_file))
     channels, options = [channel, config.recorders[venue.cluster.leader().id - 1]], (*key, "--serve", channel)
     with (
@@ -293,7 +281,7 @@ def test_consumers_beside_a_paused_member_detect_that_its_journal_is_stale(venue
         receiver.wait_until_current(TIMEOUT_S)
 
 
-def test_both_gateways_trade_after_a_failover_although_no_recorder_responds(venue: ClusterVenue):
+def test_both_gateways_trade_after_a_failover_although_no_recorder_responds(venue: Venue):
     http = HttpClient(venue.http.port)
     for who, side, price in (("alice", "sell", "160"), ("bob", "buy", "1")):
         wait_for(lambda who=who, side=side, price=price: http.order(side, 10**6, price, who=who).status == 201)
@@ -305,7 +293,7 @@ def test_both_gateways_trade_after_a_failover_although_no_recorder_responds(venu
                 stack.enter_context(suspended(recorder))
             with suspended(venue.http):  # so that alice misses her fill
                 venue.cluster.leader().stop()
-                with Client(venue.config) as buyer:
+                with venue.client() as buyer:
                     buyer.call(order(1, price=16_000, quantity=10**6))
             fix.send("D", fix_order("alone", 1, 10**6, "1"))
             assert fix.receive(TIMEOUT_S)[150] == "0"
@@ -315,13 +303,13 @@ def test_both_gateways_trade_after_a_failover_although_no_recorder_responds(venu
         assert not has_logged(venue.http, "session lost")
 
 
-def test_all_recorders_have_the_same_events_and_agree_with_their_members_hash(venue: ClusterVenue):
-    with Client(venue.config) as client:
+def test_all_recorders_have_the_same_events_and_agree_with_their_members_hash(venue: Venue):
+    with venue.client() as client:
         seq = int(client.call(order(1, quantity=10**7))["seq"][0])
     for member in venue.cluster.members:
         wait_executed(member, seq)
-        wait_for(lambda member=member: 10**7 in venue.accepted(member))
-    first, *others = (venue.accepted(member) for member in venue.cluster.members)
+        wait_for(lambda member=member: 10**7 in accepted_beside(member))
+    first, *others = (accepted_beside(member) for member in venue.cluster.members)
     assert others == [first, first]
     for member in venue.cluster.members:
         wait_for(lambda member=member: hashes_agreed(member))
@@ -331,7 +319,14 @@ def hashes_agreed(member: SupervisedMember) -> int:
     return sum(count.value for count in counts(member.aeron_dir) if count.name.endswith("hashes agreed"))
 
 
-def test_admin_finds_the_leader_and_resolves_a_symbol(venue: ClusterVenue):
+def test_admin_finds_the_leader_and_resolves_a_symbol(venue: Venue):
     cluster = venue.cluster
-    options = "--cluster", str(cluster.file), "--key-file", str(cluster.key_file), "--aeron-dir", venue.config.aeron_dir
+    options = (
+        "--cluster",
+        str(cluster.file),
+        "--key-file",
+        str(cluster.key_file),
+        "--aeron-dir",
+        venue.client_config().aeron_dir,
+    )
     assert json.loads(output_of("admin", "halt", "OAK", "--resume", *options, "--timeout", TIMEOUT_S, "--json"))["done"]

@@ -4,7 +4,6 @@ import itertools
 from collections.abc import Iterator
 from contextlib import ExitStack, closing
 from dataclasses import replace
-from typing import NamedTuple
 
 import pytest
 
@@ -15,22 +14,18 @@ from seriatim.client._instruments import query_instruments
 from seriatim.client._named_sessions import named_sessions
 from seriatim.client._session import LastEvent
 from seriatim.client._session_orders import live_orders
-from seriatim.cluster.clients import client_config
-from seriatim.config import ClientConfig
 from seriatim.engine import Asset, Deposit, RejectReason
 from seriatim.errors import FollowRefused, NoAnswer
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.journal.storage.sync_marker import is_in_sync
 from seriatim.recorder.follow import follow
 from seriatim.schemas import FollowEnd
-from seriatim.venue.supervisor.cluster import SupervisedCluster
-from seriatim.venue.supervisor.process import SupervisedProcess
 from seriatim.venue.supervisor.services import SMALL_LOG
-from seriatim.venue.supervisor.venue import SupervisedVenue
 from tests.bus.bus_help import instrument, order, suspended
-from tests.bus.failing_disk import failing_disk, hanging
-from tests.cluster.cluster_help import STABLE_TIMEOUT_MS, followers, new_cluster
+from tests.bus.failing_disk import allow_hanging, hanging
+from tests.cluster.cluster_help import STABLE_TIMEOUT_MS, followers
 from tests.command_line import output_of, run_main
+from tests.venue import Venue
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = pytest.mark.system
@@ -40,24 +35,13 @@ REFUSAL_S = 1.0
 """Timeout of a query that must not get a response."""
 
 
-class Venue(NamedTuple):
-    cluster: SupervisedCluster
-    config: ClientConfig
-    recorders: list[SupervisedProcess]
-
-
 @pytest.fixture(scope="module")
 def running(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Venue]:
-    with SupervisedVenue(folder := tmp_path_factory.mktemp("queries")) as venue:
-        venue.add_driver()
-        cluster = venue.add_cluster(new_cluster(folder, with_recorders=True, election_timeout_ms=STABLE_TIMEOUT_MS))
-        for member in cluster.members:
-            environment = failing_disk(member.journal, member.journal.with_name("hang"))
-            member.command[:0] = ["env", *map("=".join, environment.items())]
-        recorders = venue.add_recorders(*SMALL_LOG)
-        venue.start()
-        config = client_config(cluster.config, aeron_dir=venue.aeron_dir, key=cluster.key, timeout_s=TIMEOUT_S)
-        yield Venue(cluster, config, recorders)
+    folder = tmp_path_factory.mktemp("queries")
+    venue = Venue(folder, members=3, recorder=SMALL_LOG, listing=(), election_timeout_ms=STABLE_TIMEOUT_MS)
+    allow_hanging(*venue.cluster.members)
+    with venue:
+        yield venue
 
 
 @pytest.fixture
@@ -69,9 +53,11 @@ def venue(running: Venue) -> Venue:
 @pytest.mark.parametrize("subject", ["instruments", "sessions", "orders", "funds"])
 def test_a_query_leaves_a_recorder_whose_members_disk_has_just_hung(venue: Venue, subject: str):
     number, (faulty, healthy) = next(IDS), followers(venue.cluster)
-    stale, current = (venue.config.recorders[member.id - 1] for member in (faulty, healthy))
-    config = replace(venue.config, recorders=(stale, f"{current}|alias=q{number}"))  # the leader's is not among them
-    with Client(venue.config) as client:
+    stale, current = (venue.client_config().recorders[member.id - 1] for member in (faulty, healthy))
+    config = replace(
+        venue.client_config(), recorders=(stale, f"{current}|alias=q{number}")
+    )  # the leader's is not among them
+    with venue.client() as client:
         seq = administer(client, instrument(number))["seq"][0]
         wait_for(lambda: journal_end(faulty.journal) >= seq)
         with hanging(faulty):
@@ -84,7 +70,7 @@ def test_a_query_leaves_a_recorder_whose_members_disk_has_just_hung(venue: Venue
                 assert [each.total for each in query_funds(config, asks_node=False).balances] == [5]
                 assert client.balances()[0].total == 5
             elif subject == "sessions":
-                with Client(venue.config, name="new"):
+                with Client(venue.client_config(), name="new"):
                     assert "new" in [session.name for session in named_sessions(config)]
             else:
                 client.call(order(1, instrument=number))
@@ -93,8 +79,10 @@ def test_a_query_leaves_a_recorder_whose_members_disk_has_just_hung(venue: Venue
 
 def test_a_recorder_beside_a_hung_disk_serves_no_table(venue: Venue):
     faulty = followers(venue.cluster)[0]
-    config = replace(venue.config, recorders=(venue.config.recorders[faulty.id - 1],), timeout_s=5 * REFUSAL_S)
-    with Client(venue.config) as client, hanging(faulty):
+    config = replace(
+        venue.client_config(), recorders=(venue.client_config().recorders[faulty.id - 1],), timeout_s=5 * REFUSAL_S
+    )
+    with venue.client() as client, hanging(faulty):
         administer(client, instrument(next(IDS)))
         with pytest.raises(NoAnswer):
             fetch_instruments(config)
@@ -107,21 +95,21 @@ def test_a_recorder_beside_a_hung_disk_serves_no_table(venue: Venue):
 def test_a_leader_confirms_nothing_without_its_majority(venue: Venue):
     """It cannot tell whether the others have elected a successor."""
     with closing(RecorderConnectionPool()) as pool, ExitStack() as stack:
-        query_instruments(venue.config, pool)
+        query_instruments(venue.client_config(), pool)
         for member in followers(venue.cluster):
             stack.enter_context(suspended(member))
         with pytest.raises(NoAnswer, match="leader"):
-            query_instruments(replace(venue.config, timeout_s=REFUSAL_S), pool)
+            query_instruments(replace(venue.client_config(), timeout_s=REFUSAL_S), pool)
 
 
 def test_the_leader_refuses_a_query_with_a_wrong_key(venue: Venue):
     with pytest.raises(FollowRefused, match="node") as refused:
-        fetch_instruments(replace(venue.config, key=b"another key"))
+        fetch_instruments(replace(venue.client_config(), key=b"another key"))
     assert refused.value.reason == FollowEnd.DENIED
 
 
 def test_an_operator_stops_trading_with_every_recorder_down(venue: Venue):
-    cluster, config, recorders = venue
+    cluster, config, recorders = venue.cluster, venue.client_config(), venue.recorders
     where = "--cluster", cluster.file, "--key-file", cluster.key_file, "--aeron-dir", config.aeron_dir
     with Client(config) as client, ExitStack() as stack:
         for recorder in recorders:
@@ -133,15 +121,17 @@ def test_an_operator_stops_trading_with_every_recorder_down(venue: Venue):
 
 
 def test_a_query_follows_a_paused_leaders_successor(venue: Venue):
-    with Client(venue.config) as client:
+    with venue.client() as client:
         administer(client, instrument(number := next(IDS)))
-    fetch_instruments(venue.config)
+    fetch_instruments(venue.client_config())
     with suspended(venue.cluster.leader()):
-        assert number in fetch_instruments(venue.config)
+        assert number in fetch_instruments(venue.client_config())
 
 
 def test_a_process_waits_only_once_for_a_silent_recorder(venue: Venue):
-    config = replace(venue.config, recorders=tuple(f"{each}|alias=silent" for each in venue.config.recorders))
+    config = replace(
+        venue.client_config(), recorders=tuple(f"{each}|alias=silent" for each in venue.client_config().recorders)
+    )
 
     def first_recorder() -> str:
         """The recorder that serves a new link."""

@@ -22,38 +22,29 @@ from seriatim.recorder.follow import follow
 from seriatim.schemas import Side
 from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.venue.supervisor.helpers import free_port
-from seriatim.venue.supervisor.process import SupervisedProcess
 from seriatim.venue.supervisor.services import SMALL_LOG, GatewayProcess
-from seriatim.venue.supervisor.venue import SupervisedVenue
-from tests.bus.bus_help import SMALL_SEGMENTS, instrument, order
-from tests.cluster.cluster_help import followers, new_cluster, wait_queried
+from tests.bus.bus_help import SMALL_SEGMENTS, order
+from tests.cluster.cluster_help import followers, wait_queried
 from tests.command_line import output_of
 from tests.gateways.deployment import order as fix_order
 from tests.gateways.http_venue import HttpClient, write_http_config
 from tests.recorder.recorder_help import take_until
+from tests.venue import Venue
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = pytest.mark.system
 
 
-class Site:
+class Site(Venue):
     """An encrypted cluster with a recorder and a publisher beside each member."""
 
-    def __init__(self, venue: SupervisedVenue) -> None:
-        self.venue, self.tls = venue, venue.folder / "tls"
+    def __init__(self, folder: Path) -> None:
+        self.tls = folder / "tls"
         output_of("keygen", "--tls", self.tls)
         files = "--tls-certificate", str(self.tls / "server.pem"), "--tls-key", str(self.tls / "server.key")
         self.options = *files, "--require-tls"
-        venue.add_driver()
-        settings = {"with_recorders": True, "with_publishers": True, "election_timeout_ms": 2_000}
-        self.cluster = venue.add_cluster(new_cluster(venue.folder, options=self.options, **settings))
-        self.recorders = {member.id: self._add_recorder(member) for member in self.cluster.members}
-        venue.start()
-        self.cluster.administer(instrument())
-
-    def _add_recorder(self, member: SupervisedMember) -> SupervisedProcess:
-        recorders = self.cluster.recorders(*SMALL_LOG, *self.options, marketdata=SMALL_SEGMENTS)
-        return self.venue.add(f"recorder {member.id}", recorders[member.id])
+        parts = {"node": self.options, "recorder": (*SMALL_LOG, *self.options), "publisher": SMALL_SEGMENTS}
+        super().__init__(folder, members=3, publisher_in_recorder=True, election_timeout_ms=2_000, **parts)
 
     def replace(self, old: SupervisedMember) -> None:
         """Add a member on new ports, and then remove `old`."""
@@ -61,13 +52,14 @@ class Site:
         output_of("cluster", "add", cluster.file)
         grown = SupervisedCluster(cluster.file, (*SMALL_SEGMENTS, *self.options))
         cluster.config, new = grown.config, grown.members[-1]
-        cluster.members.append(self.venue.add(f"member {new.id}", new))
+        cluster.members.append(self.add(f"member {new.id}", new))
         new.start()
-        self._add_recorder(new).start()
+        recorders = cluster.recorders(*SMALL_LOG, *self.options, marketdata=SMALL_SEGMENTS)
+        self.add(f"recorder {new.id}", recorders[new.id]).start()
         wait_queried(lambda: new.id in cluster_status(cluster.config)["voters"])
         output_of("cluster", "remove", cluster.file, old.id)
         cluster.members.remove(old)
-        for process in (self.recorders[old.id], old):
+        for process in (self.processes[f"recorder {old.id}"], old):
             process.close()
 
 
@@ -90,11 +82,10 @@ def check_gateways(
 
 
 def test_clients_of_one_follower_outlive_all_members(tmp_path: Path):
-    with SupervisedVenue(tmp_path) as venue, ExitStack() as stack:
-        site = Site(venue)
-        cluster, first, outdated = site.cluster, followers(site.cluster)[0], tmp_path / "outdated.toml"
+    with Site(tmp_path) as venue, ExitStack() as stack:
+        cluster, first, outdated = venue.cluster, followers(venue.cluster)[0], tmp_path / "outdated.toml"
         outdated.write_text(re.sub(rf"\[member\.(?!{first.id}\])\d+\](\n.+)+", "", cluster.file.read_text()))
-        settings = {"aeron_dir": venue.aeron_dir, "key": cluster.key, "tls_ca_file": site.tls / "ca.pem"}
+        settings = {"aeron_dir": venue.aeron_dir, "key": cluster.key, "tls_ca_file": venue.tls / "ca.pem"}
         config = ClientConfig(
             ingress=first.ingress[0].replace("127.0.0.1", "localhost"), timeout_s=TIMEOUT_S, **settings
         )
@@ -124,7 +115,7 @@ def test_clients_of_one_follower_outlive_all_members(tmp_path: Path):
         wait_for(lambda: len(addresses_of(config).members) == 3)
 
         for number, old in enumerate(list(cluster.members), 1):
-            site.replace(old)
+            venue.replace(old)
             assert len(take_until(follower, int(client.call(order(number, side=Side.BUY, quantity=1))["seq"][0])))
         cluster.leader().kill()
         leader = cluster.leader()

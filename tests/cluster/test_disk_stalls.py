@@ -8,14 +8,13 @@ import pytest
 from prometheus_client import CollectorRegistry
 
 from seriatim.client import Client
-from seriatim.cluster.clients import client_config
 from seriatim.tools.commands.metrics import CounterCollector
 from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
-from seriatim.venue.supervisor.driver import supervised_driver
-from tests.bus.bus_help import instrument, order
-from tests.bus.failing_disk import failing_disk, hanging
-from tests.cluster.cluster_help import followers, new_cluster
-from tests.waiting import TIMEOUT_S, wait_for
+from tests.bus.bus_help import order
+from tests.bus.failing_disk import allow_hanging, hanging
+from tests.cluster.cluster_help import followers
+from tests.venue import Venue
+from tests.waiting import wait_for
 
 pytestmark = [pytest.mark.system, pytest.mark.serial]
 
@@ -23,24 +22,19 @@ STALL_S = 2.5
 """Duration of a stall: five default election timeouts, and more than twice the stall timeout."""
 ORDER_IDS = itertools.count(1)
 
-Venue = tuple[SupervisedCluster, Client]
+Running = tuple[SupervisedCluster, Client]
 
 
 @pytest.fixture(scope="module")
-def running(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Venue]:
-    cluster = new_cluster(tmp_path_factory.mktemp("stalls"), election_timeout_ms=500, stall_timeout_ms=1_000)
-    for member in cluster.members:
-        environment = failing_disk(member.journal, member.journal.with_name("hang"))
-        member.command[:0] = ["env", *map("=".join, environment.items())]
-    with supervised_driver() as aeron_dir, cluster:
-        config = client_config(cluster.config, aeron_dir=aeron_dir, key=cluster.key, timeout_s=TIMEOUT_S)
-        with Client(config) as client:
-            client.call(instrument())
-            yield cluster, client
+def running(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Running]:
+    venue = Venue(tmp_path_factory.mktemp("stalls"), members=3, election_timeout_ms=500, stall_timeout_ms=1_000)
+    allow_hanging(*venue.cluster.members)
+    with venue, venue.client() as client:
+        yield venue.cluster, client
 
 
 @pytest.fixture
-def venue(running: Venue) -> Venue:
+def venue(running: Running) -> Running:
     running[0].await_caught_up()
     wait_for(lambda: len(set(terms(running[0]))) == 1)  # this counter lags
     return running
@@ -51,7 +45,7 @@ def terms(cluster: SupervisedCluster) -> list[int]:
 
 
 @pytest.mark.parametrize("includes_leader", [False, True])
-def test_the_leader_stays_while_a_majority_of_disks_hangs(venue: Venue, includes_leader: bool):
+def test_the_leader_stays_while_a_majority_of_disks_hangs(venue: Running, includes_leader: bool):
     cluster, client = venue
     before = terms(cluster)
     with hanging(*followers(cluster)):
@@ -65,7 +59,7 @@ def test_the_leader_stays_while_a_majority_of_disks_hangs(venue: Venue, includes
     assert (client.answered, terms(cluster)) == (number, before)
 
 
-def test_trading_continues_while_the_disk_of_a_follower_hangs(venue: Venue):
+def test_trading_continues_while_the_disk_of_a_follower_hangs(venue: Running):
     cluster, client = venue
     before, deadline = terms(cluster), time.monotonic() + STALL_S
     with hanging(followers(cluster)[0]):
@@ -74,7 +68,7 @@ def test_trading_continues_while_the_disk_of_a_follower_hangs(venue: Venue):
     assert terms(cluster) == before
 
 
-def test_a_leader_whose_disk_hangs_keeps_committing_and_hands_over_once(venue: Venue):
+def test_a_leader_whose_disk_hangs_keeps_committing_and_hands_over_once(venue: Running):
     cluster, client = venue
     leader, before, deadline = cluster.leader(), terms(cluster), time.monotonic() + STALL_S
     with hanging(leader):
@@ -98,7 +92,7 @@ def slow_commits(member: SupervisedMember) -> float:
     return total - fast
 
 
-def test_the_leader_and_its_followers_export_their_slow_commits(venue: Venue):
+def test_the_leader_and_its_followers_export_their_slow_commits(venue: Running):
     cluster, client = venue
     before = {member: slow_commits(member) for member in cluster.members}
 

@@ -7,44 +7,35 @@ from pathlib import Path
 import pytest
 
 from seriatim.client import Client, Link
-from seriatim.cluster.clients import client_config
-from seriatim.config import ClientConfig
 from seriatim.engine import CancelOn, ConfigureSession, DropCopy, EventKind
 from seriatim.journal.storage import sync_marker
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.journal.storage.sync_marker import is_in_sync
 from seriatim.tools.traders.python import PythonTrader
-from seriatim.venue.supervisor.cluster import SupervisedCluster
-from seriatim.venue.supervisor.driver import supervised_driver
-from tests.bus.bus_help import instrument, order, popen
-from tests.cluster.cluster_help import new_cluster
+from tests.bus.bus_help import order, popen
 from tests.cluster.steady_flow import SteadyFlow
 from tests.files import open_files
-from tests.waiting import TIMEOUT_S, wait_for
+from tests.venue import Venue
+from tests.waiting import wait_for
 
 pytestmark = pytest.mark.system
 
 ELECTION_TIMEOUT_S = 4.0
 """Long enough to distinguish an early election from an ordinary one on a loaded machine."""
 
-Venue = tuple[SupervisedCluster, ClientConfig]
-
 
 @pytest.fixture(scope="module")
 def running(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Venue]:
     """A cluster without recorders, so that a client can get missed events only from the new leader."""
     folder, timeout_ms = tmp_path_factory.mktemp("failover"), round(1e3 * ELECTION_TIMEOUT_S)
-    with supervised_driver() as aeron_dir, new_cluster(folder, election_timeout_ms=timeout_ms) as cluster:
-        config = client_config(cluster.config, aeron_dir=aeron_dir, key=cluster.key, timeout_s=TIMEOUT_S)
-        with Client(config) as operator:
-            operator.call(instrument())
-        yield cluster, config
+    with Venue(folder, members=3, election_timeout_ms=timeout_ms) as venue:
+        yield venue
 
 
 @pytest.fixture
 def venue(running: Venue) -> Venue:
     """The shared cluster, once all its members run and watch each other."""
-    cluster, _ = running
+    cluster = running.cluster
     cluster.start()
     cluster.await_caught_up()
     wait_for(lambda: all(watch_connections(popen(member).pid) >= 4 for member in cluster.members))
@@ -60,7 +51,7 @@ def watch_connections(pid: int) -> int:
 
 @pytest.mark.serial
 def test_a_killed_leader_is_replaced_before_the_election_timeout(venue: Venue):
-    cluster, config = venue
+    cluster, config = venue.cluster, venue.client_config()
     with Client(config) as client:
         started_at = time.monotonic()
         cluster.leader().kill()
@@ -71,7 +62,7 @@ def test_a_killed_leader_is_replaced_before_the_election_timeout(venue: Venue):
 @pytest.mark.serial
 def test_a_leader_that_is_only_slow_is_not_replaced(venue: Venue):
     """The pause exceeds 0.3 election timeouts, the time after which an unreachable machine counts as dead."""
-    cluster, config = venue
+    cluster, config = venue.cluster, venue.client_config()
     leader = cluster.leader()
     term = leader.counters()["term"]
     leader.pause()
@@ -83,7 +74,7 @@ def test_a_leader_that_is_only_slow_is_not_replaced(venue: Venue):
 
 
 def test_a_client_keeps_its_orders_and_a_subscriber_misses_no_copy(venue: Venue):
-    cluster, config = venue
+    cluster, config = venue.cluster, venue.client_config()
     trader = PythonTrader(lambda: config)
     copies: list[int] = []
     with Link(config) as link:
@@ -113,7 +104,7 @@ def test_a_client_keeps_its_orders_and_a_subscriber_misses_no_copy(venue: Venue)
 
 
 def test_a_leader_that_resumes_is_not_in_sync_while_it_lacks_blocks(venue: Venue):
-    cluster, config = venue
+    cluster, config = venue.cluster, venue.client_config()
     leader = cluster.leader()
     others = [member for member in cluster.members if member is not leader]
     leader.pause()

@@ -13,20 +13,19 @@ import pytest
 
 from seriatim._common.limits import NODE_SILENCE_S
 from seriatim.client import Client
-from seriatim.cluster.clients import client_config, recorders_of
+from seriatim.cluster.clients import recorders_of
 from seriatim.engine import EventKind
 from seriatim.marketdata import AsyncReceiver, JournalBooks, Receiver, UpdateKind
 from seriatim.metrics.counters import counts
 from seriatim.recorder.follow import follow, follow_async
 from seriatim.venue.supervisor.process import SupervisedProcess, start_together
-from seriatim.venue.supervisor.venue import SupervisedVenue
 from tests.bus.bus_help import flow, has_logged, instrument, order, send_all, suspended
-from tests.cluster.cluster_help import new_cluster
 from tests.command_line import output_of
 from tests.recorder.recorder_help import record_once, replayed_events
 from tests.sinks.postgres_server import PostgresServer
 from tests.sinks.redis_server import RedisServer
 from tests.sinks.store_readers import ParquetReader, PostgresReader, RedisReader, StoreReader, expected_contents
+from tests.venue import Venue
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = pytest.mark.system
@@ -34,31 +33,21 @@ pytestmark = pytest.mark.system
 POLL_S = 0.02
 
 
-class Venue:
+class Machines(Venue):
     """A cluster with a recorder and a publisher beside each member.
 
     Member 1's services use the clients' media driver, so they stay reachable while that member is paused.
     """
 
-    def __init__(self, folder: Path, stack: ExitStack) -> None:
-        self.supervised = stack.enter_context(SupervisedVenue(folder))
-        self.aeron_dir = self.supervised.add_driver(liveness_s=NODE_SILENCE_S).aeron_dir
-        self.cluster = self.supervised.add_cluster(new_cluster(folder, with_recorders=True, with_publishers=True))
-        pairs = zip(self.supervised.add_recorders(), self.supervised.add_publishers(), strict=True)
+    def __init__(self, folder: Path) -> None:
+        super().__init__(folder, members=3, recorder=(), publisher=(), listing=(), liveness_s=NODE_SILENCE_S)
+        pairs = zip(self.recorders, self.publishers, strict=True)
         self.services = {member_id: list(pair) for member_id, pair in enumerate(pairs, 1)}
         for service in self.services[1]:
             service.command += ["--aeron-dir", self.aeron_dir]
-        self.supervised.start()
-        self.cluster.leader()
-        self.options = "--cluster", str(self.cluster.file), "--key-file", str(self.cluster.key_file)
-        settings = {
-            "aeron_dir": self.aeron_dir,
-            "key": self.cluster.key,
-            "timeout_s": TIMEOUT_S,
-            "reconnect_s": TIMEOUT_S,
-        }
-        self.follow_settings = {"channel": recorders_of(self.cluster.file), **settings}
-        self.client_config = client_config(self.cluster.config, **settings)
+        self.options = "--cluster", str(self.cluster.file), "--key-file", str(self.key_file)
+        settings = {"aeron_dir": self.aeron_dir, "key": self.cluster.key, "timeout_s": TIMEOUT_S}
+        self.follow_settings = {"channel": recorders_of(self.cluster.file), "reconnect_s": TIMEOUT_S, **settings}
 
     def sink(self, store: StoreReader, beside: int | None = None) -> SupervisedProcess:
         """Create a sink that follows the cluster, or that reads the local event log of the member with id `beside`."""
@@ -106,7 +95,7 @@ class Venue:
 class Consumers:
     """Runs blocking and async receivers and followers in background threads, and collects their rows."""
 
-    def __init__(self, venue: Venue, stack: ExitStack) -> None:
+    def __init__(self, venue: Machines, stack: ExitStack) -> None:
         self.rows: dict[str, list[np.ndarray]] = {
             name: [] for name in ("receiver", "async receiver", "follower", "async follower")
         }
@@ -182,7 +171,7 @@ def test_every_consumer_gets_each_event_once_while_machines_fail_in_turn(tmp_pat
     """
     with ExitStack() as stack:
         postgres, redis = stack.enter_context(PostgresServer()), stack.enter_context(RedisServer())
-        venue = Venue(tmp_path, stack)
+        venue = stack.enter_context(Machines(tmp_path))
         alone, shared = PostgresReader(postgres, "alone"), PostgresReader(postgres, "shared")
         stores = alone, shared, RedisReader(redis, 0), ParquetReader(tmp_path / "tables")
         stores[3].arguments += ("--interval", "1")
@@ -196,7 +185,10 @@ def test_every_consumer_gets_each_event_once_while_machines_fail_in_turn(tmp_pat
         for sink in sinks:
             stack.callback(sink.close)
         start_together(sinks)
-        consumers, client = Consumers(venue, stack), stack.enter_context(Client(venue.client_config))
+        consumers, client = (
+            Consumers(venue, stack),
+            stack.enter_context(Client(venue.client_config(reconnect_s=TIMEOUT_S))),
+        )
         client.call(instrument())
 
         def trade(batches: int) -> int:

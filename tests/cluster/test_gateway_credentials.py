@@ -22,9 +22,8 @@ from seriatim.gateways.http.key_sessions import tag_of
 from seriatim.gateways.http.keys import ApiKey, hash_of
 from seriatim.metrics.counters import counts
 from seriatim.schemas import Side
-from seriatim.venue.supervisor.venue import SupervisedVenue
 from tests.bus.bus_help import order
-from tests.cluster.credential_gateways import Gateway, Venue, client, key, secret
+from tests.cluster.credential_gateways import CredentialVenue, Gateway, client, key, secret
 from tests.cluster.hosts import Hosts, request
 from tests.command_line import output_of, run_main
 from tests.gateways.market_venue import open_socket
@@ -34,15 +33,15 @@ pytestmark = pytest.mark.system
 
 
 @pytest.fixture(scope="module")
-def venue(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Venue]:
-    with SupervisedVenue(tmp_path_factory.mktemp("credentials")) as supervised:
-        yield Venue(supervised)
+def venue(tmp_path_factory: pytest.TempPathFactory) -> Iterator[CredentialVenue]:
+    with CredentialVenue(tmp_path_factory.mktemp("credentials")) as venue:
+        yield venue
 
 
-def test_the_leader_ends_and_refuses_the_logons_of_a_revoked_key(venue: Venue):
+def test_the_leader_ends_and_refuses_the_logons_of_a_revoked_key(venue: CredentialVenue):
     names = [f"n{index}" for index in range(CREDENTIALS_MAX + 1)]
     named = [credential("api-key", name, key_fingerprint(hash_of(name))) for name in names]
-    with Link(venue.config) as link:
+    with Link(venue.client_config()) as link:
         kept, resumed, amended = (log_on(link, each) for each in (named[3:], named[:2], named[:1]))
         venue.fail_over()
         for session in (kept, resumed, amended):
@@ -61,7 +60,7 @@ def test_the_leader_ends_and_refuses_the_logons_of_a_revoked_key(venue: Venue):
 
 
 @pytest.mark.parametrize(("protocol", "kind", "table"), [("http", "api-key", key), ("fix", "fix-client", client)])
-def test_a_gateway_counts_the_differences_of_its_file(venue: Venue, protocol: str, kind: str, table):
+def test_a_gateway_counts_the_differences_of_its_file(venue: CredentialVenue, protocol: str, kind: str, table):
     def differing() -> list[int]:
         own = (each for each in counts(venue.aeron_dir) if each.labels.get("state") == "differs")
         return [each.value for each in own]
@@ -75,7 +74,7 @@ def test_a_gateway_counts_the_differences_of_its_file(venue: Venue, protocol: st
         wait_for(lambda: differing() == [0])
 
 
-def test_commands_reach_an_http_gateway_and_spare_the_users_other_keys(venue: Venue):
+def test_commands_reach_an_http_gateway_and_spare_the_users_other_keys(venue: CredentialVenue):
     venue.admin("api-key add early", "early")
     with Gateway(venue, "http", key("kept", 'user = "desk"')) as gateway:
         venue.admin("api-key add late --user desk", "late")
@@ -92,13 +91,13 @@ def test_commands_reach_an_http_gateway_and_spare_the_users_other_keys(venue: Ve
             assert kept.ping().wait(TIMEOUT_S)
         venue.admin("api-key rotate early", "rotated")
         assert gateway.orders("early", "rotated") == [401, 201]
-    (session,) = (each for each in named_sessions(venue.config) if each.name == "http early")
+    (session,) = (each for each in named_sessions(venue.client_config()) if each.name == "http early")
     assert session.client_tag not in [
         tag_of(ApiKey(name="early", hash=hash_of(secret(it)))) for it in ("early", "rotated")
     ]
 
 
-def test_commands_reach_a_fix_gateway_which_stays_closed_without_clients(venue: Venue):
+def test_commands_reach_a_fix_gateway_which_stays_closed_without_clients(venue: CredentialVenue):
     with Gateway(venue, "fix") as gateway:
         venue.admin("fix-client add ACME", "ACME")
         with gateway.fix("ACME") as trader, gateway.fix("ACME", port=gateway.market_port) as subscriber:
@@ -113,7 +112,7 @@ def test_commands_reach_a_fix_gateway_which_stays_closed_without_clients(venue: 
     assert [file for file in files if secret("ACME").encode() in file.read_bytes()] == []
 
 
-def test_an_added_key_is_in_the_file_of_a_members_gateway_and_ends_with_an_edit(venue: Venue):
+def test_an_added_key_is_in_the_file_of_a_members_gateway_and_ends_with_an_edit(venue: CredentialVenue):
     beside = Gateway(venue, "http")
     beside.file.write_text(text := '[venue]\ncluster = "cluster.toml"\nkey-file = "operator.key"\n')
     with beside, Gateway(venue, "http") as remote:
@@ -126,7 +125,7 @@ def test_an_added_key_is_in_the_file_of_a_members_gateway_and_ends_with_an_edit(
         assert beside.orders("refiled") == remote.orders("refiled") == [401]
 
 
-def test_a_cut_off_http_gateway_serves_its_file_but_no_revoked_key(venue: Venue):
+def test_a_cut_off_http_gateway_serves_its_file_but_no_revoked_key(venue: CredentialVenue):
     tables = key("one", 'user = "firm"') + key("two", 'user = "firm"') + key("boss", 'scopes = ["administer"]')
     with Gateway(venue, "http", tables, is_cut_off=True) as gateway:
         assert gateway.orders("one", "two") == [201, 201]
@@ -154,7 +153,7 @@ def test_a_cut_off_http_gateway_serves_its_file_but_no_revoked_key(venue: Venue)
         assert gateway.orders("one") == [401]
 
 
-def test_an_edit_of_a_fix_file_reaches_a_cut_off_gateway(venue: Venue):
+def test_an_edit_of_a_fix_file_reaches_a_cut_off_gateway(venue: CredentialVenue):
     tables = client("STAYS") + '[client.OPEN]\n[client.COPY]\ndrop-copy-of = ["OPEN"]\n' + client("GOES")
     with (
         Gateway(venue, "fix", tables) as edited,
@@ -172,7 +171,7 @@ def test_an_edit_of_a_fix_file_reaches_a_cut_off_gateway(venue: Venue):
                 firm.receive(TIMEOUT_S)
 
 
-def test_a_restart_passes_edits_on_and_an_old_copy_revives_nothing(venue: Venue):
+def test_a_restart_passes_edits_on_and_an_old_copy_revives_nothing(venue: CredentialVenue):
     tables = key("a") + key("b")
     with Gateway(venue, "http", tables) as edited, Gateway(venue, "http", tables) as other:
         edited.restart(key("b") + key("c"))
@@ -187,7 +186,7 @@ def test_a_restart_passes_edits_on_and_an_old_copy_revives_nothing(venue: Venue)
         assert edited.orders("b") == other.orders("b") == [401]
 
 
-def test_a_gateway_user_follows_another_member_and_misses_nothing_while_paused(venue: Venue):
+def test_a_gateway_user_follows_another_member_and_misses_nothing_while_paused(venue: CredentialVenue):
     for user, role in (("relay", "gateway"), ("plain", "observe")):
         venue.admin(f"user add {user} --role trade --role {role}", user * 4)
     with Source.at(
@@ -229,18 +228,20 @@ def test_commands_reach_the_gateways_whose_files_are_generated(tmp_path: Path):
 
 
 def test_running_gateways_keep_their_keys_and_clients_through_the_upgrade(tmp_path: Path):
-    with SupervisedVenue(tmp_path) as supervised:
-        venue = Venue(supervised, "--logic-version", "7")
-        with Gateway(venue, "http", key("a") + key("b")) as http, Gateway(venue, "fix", client("OLD")) as fix:
-            assert (http.orders(*"ab"), fix.trades("OLD")) == ([201, 201], True)
-            for member in venue.cluster.members:
-                member.stop()
-                index = member.command.index("--logic-version")
-                del member.command[index : index + 2]
-                member.start()
-                venue.cluster.await_caught_up()
-            output_of("cluster", "upgrade", venue.cluster.file)
-            store = SettingsStore(venue.cluster.leader().journal)
-            wait_for(lambda: {"api-key/a", "fix-client/OLD"} <= store.read().entries.keys())
-            assert venue.admin("api-key remove a") == ""
-            assert (http.orders(*"ab"), fix.trades("OLD")) == ([401, 201], True)
+    with (
+        CredentialVenue(tmp_path, "--logic-version", "7") as venue,
+        Gateway(venue, "http", key("a") + key("b")) as http,
+        Gateway(venue, "fix", client("OLD")) as fix,
+    ):
+        assert (http.orders(*"ab"), fix.trades("OLD")) == ([201, 201], True)
+        for member in venue.cluster.members:
+            member.stop()
+            index = member.command.index("--logic-version")
+            del member.command[index : index + 2]
+            member.start()
+            venue.cluster.await_caught_up()
+        output_of("cluster", "upgrade", venue.cluster.file)
+        store = SettingsStore(venue.cluster.leader().journal)
+        wait_for(lambda: {"api-key/a", "fix-client/OLD"} <= store.read().entries.keys())
+        assert venue.admin("api-key remove a") == ""
+        assert (http.orders(*"ab"), fix.trades("OLD")) == ([401, 201], True)

@@ -8,8 +8,7 @@ from pathlib import Path
 import pytest
 
 from seriatim.cluster.config import load_cluster
-from seriatim.venue.supervisor.venue import SupervisedVenue
-from tests.cluster.credential_gateways import Gateway, Venue, client, key, secret
+from tests.cluster.credential_gateways import CredentialVenue, Gateway, client, key, secret
 from tests.gateways.market_venue import open_socket
 from tests.waiting import TIMEOUT_S, wait_for
 
@@ -18,7 +17,7 @@ pytestmark = pytest.mark.system
 
 def test_a_reload_spares_a_user_s_other_keys_and_waits_for_members_in_the_background(tmp_path: Path):
     kept, gone = (key(name, 'user = "desk"') for name in ("kept", "gone"))
-    with SupervisedVenue(tmp_path) as supervised, Gateway(venue := Venue(supervised), "http", kept + gone) as gateway:
+    with CredentialVenue(tmp_path) as venue, Gateway(venue, "http", kept + gone) as gateway:
         assert gateway.orders("kept", "gone") == [201, 201]
         with open_socket(gateway.port, "/trade?cancel_on_disconnect=0", secret("kept")) as trader:
             assert json.loads(trader.recv(TIMEOUT_S)) == {"ready": True}
@@ -47,8 +46,8 @@ def test_a_rotation_in_one_of_two_files_locks_nobody(tmp_path: Path):
         return "".join(client(name).replace(secret(name), secret(word)) for name, word in words.items())
 
     with (
-        SupervisedVenue(tmp_path) as supervised,
-        Gateway(venue := Venue(supervised), "fix", tables()) as first,
+        CredentialVenue(tmp_path) as venue,
+        Gateway(venue, "fix", tables()) as first,
         Gateway(venue, "fix", tables()) as second,
     ):
         venue.admin("fix-client rotate PINNED", "commanded")

@@ -14,7 +14,7 @@ from websockets.exceptions import ConnectionClosed
 
 pytest.importorskip("quickfix")
 
-from seriatim.client import Client, administer
+from seriatim.client import administer
 from seriatim.cluster.admin.operations import transfer
 from seriatim.engine import EventKind
 from seriatim.errors import Disconnected
@@ -36,7 +36,7 @@ from tests.cluster.gateway_clients import (
     sell_all,
     trading,
 )
-from tests.cluster.gateway_venue import GatewayVenue, Site, gateway_venue
+from tests.cluster.gateway_venue import GatewayVenue, Site
 from tests.cluster.steady_flow import SteadyFlow
 from tests.gateways.deployment import order
 from tests.gateways.http_venue import HttpClient
@@ -68,14 +68,14 @@ drop-copy-of = ["FOLLOWER"]
 
 @pytest.fixture(scope="module")
 def running(tmp_path_factory: pytest.TempPathFactory) -> Iterator[GatewayVenue]:
-    with gateway_venue(tmp_path_factory.mktemp("gateways"), FIX_CLIENTS) as venue:
+    with GatewayVenue(tmp_path_factory.mktemp("gateways"), FIX_CLIENTS) as venue:
         yield venue
 
 
 @pytest.fixture
 def venue(running: GatewayVenue) -> GatewayVenue:
     """The shared venue, with any stopped process restarted and the gateway logs cleared."""
-    running.start()
+    running.recover()
     for site in running.sites:
         site.fix.log.clear()
         site.http.log.clear()
@@ -132,14 +132,14 @@ def test_clients_notice_nothing_but_a_pause_when_the_leader_fails(venue: Gateway
 
 def test_logons_and_orders_for_a_new_instrument_wait_for_the_next_leader(venue: GatewayVenue):
     site, web = venue.sites[0], HttpClient(venue.sites[0].http.port)
-    with Client(venue.config) as operator:
+    with venue.client() as operator:
         administer(operator, instrument(2))
     with ExitStack() as stack, ThreadPoolExecutor() as pool:
         early, late = stack.enter_context(fix_client(site, "TWICE")), fix_client(site, "LATE")
         with ExitStack() as outage:
             outage.enter_context(suspended(followers(venue.cluster)[0]))
             venue.cluster.leader().kill()
-            for process in venue.recorders.values():
+            for process in venue.recorders:
                 outage.enter_context(suspended(process))
             wait_for(lambda: all(has_logged(p, "venue connection lost") for p in (site.fix, site.http)))
             early.send("D", order("new symbol", 1, 1, "1", "OAK2"))
@@ -159,8 +159,8 @@ def test_logons_and_orders_for_a_new_instrument_wait_for_the_next_leader(venue: 
 
 @pytest.mark.serial
 def test_a_new_instrument_is_traded_whichever_recorder_hangs(venue: GatewayVenue):
-    with fix_client(venue.sites[0], "WATCHER") as fix, Client(venue.config) as operator:
-        for number, recorder in enumerate(venue.recorders.values(), 5):
+    with fix_client(venue.sites[0], "WATCHER") as fix, venue.client() as operator:
+        for number, recorder in enumerate(venue.recorders, 5):
             administer(operator, instrument(number))
             with suspended(recorder):
                 fix.send("D", order(str(number), 1, 1, "1", f"OAK{number}"))
@@ -170,7 +170,7 @@ def test_a_new_instrument_is_traded_whichever_recorder_hangs(venue: GatewayVenue
 
 def test_market_data_continues_without_a_gap_while_any_publisher_runs(venue: GatewayVenue):
     first, second = venue.sites
-    with Client(venue.config) as trader, ExitStack() as stack:
+    with venue.client() as trader, ExitStack() as stack:
         administer(trader, instrument(3))
         first_seq = int(trader.call(bus_order(1, quantity=10**6, instrument=3))["seq"][0])
         subscribers = [stack.enter_context(kind(first, "OAK3")) for kind in (FixSubscriber, WebSubscriber)]
@@ -180,7 +180,7 @@ def test_market_data_continues_without_a_gap_while_any_publisher_runs(venue: Gat
             number = trader.next_number
             return int(trader.call(bus_order(number, Side.SELL, quantity=number, instrument=3))["seq"][0])
 
-        for publisher in (venue.publishers[1], venue.publishers[3]):
+        for publisher in (venue.publishers[0], venue.publishers[2]):
             trade()
             publisher.kill()
             last_seq = trade()
@@ -197,8 +197,10 @@ def test_a_client_without_udp_trades_over_grpc_while_the_leader_fails(venue: Gat
     pytest.importorskip("grpc")
     blocked = tuple(f"aeron:udp?endpoint=127.0.0.1:{free_port()}" for _ in range(3))
     with GatewayProcess(venue.sites[0].aeron_dir, "--cluster", str(venue.cluster.file), protocol="grpc") as gateway:
-        trader = PythonTrader(lambda: replace(venue.config, members=blocked, fallback=f"127.0.0.1:{gateway.port}"))
-        with Client(venue.config) as seller:
+        trader = PythonTrader(
+            lambda: replace(venue.client_config(), members=blocked, fallback=f"127.0.0.1:{gateway.port}")
+        )
+        with venue.client() as seller:
             first_seq = sell_all(seller)
             with SteadyFlow(trader) as orders, failed_leader(venue, "pause"):
                 orders.await_new_order()
@@ -215,7 +217,7 @@ def test_gateways_reach_a_member_that_their_cluster_file_lacks(venue: GatewayVen
     file.write_text(re.sub(rf"\[member\.{added.id}\](\n.+)+", "", text))
     for name in ("fix.toml", "http.toml", "cluster/operator.key"):
         shutil.copy(venue.cluster.file.parents[1] / name, tmp_path / name)
-    with SupervisedVenue(tmp_path) as machine, Client(venue.config) as trader, ExitStack() as stack:
+    with SupervisedVenue(tmp_path) as machine, venue.client() as trader, ExitStack() as stack:
         site = Site(machine, "third")
         administer(trader, instrument(4))
         trader.call(bus_order(1, quantity=10, instrument=4))
@@ -225,8 +227,8 @@ def test_gateways_reach_a_member_that_their_cluster_file_lacks(venue: GatewayVen
         transfer(venue.cluster.config, added.id)
         for member in venue.cluster.members:
             if member is not added:
-                stack.enter_context(suspended(venue.recorders[member.id]))
-                stack.enter_context(suspended(venue.publishers[member.id]))
+                for process in venue.beside(member):
+                    stack.enter_context(suspended(process))
         fix.send("D", order("added", 2, 1, "100", "OAK4"))
         assert fix.receive(TIMEOUT_S)[150] == "0"
         assert web.order("sell", 2, "100", who="bob", instrument="OAK4").body["filled"] == "2"
@@ -276,7 +278,7 @@ def test_partitioned_gateways_disconnect_their_clients(venue: GatewayVenue, tmp_
                 fix_client(venue.sites[0], "LATE").log_on()
             venue.sites[0].driver.kill()
             shutil.rmtree(venue.sites[0].aeron_dir)
-        venue.start()
+        venue.recover()
     assert lost.status == 504
     (path,) = re.findall(r"GET (/outcomes/\S+)", lost.body["message"])
     assert second.order("buy", 3, "1", who="bob").status == 201  # reuses the lost command's number

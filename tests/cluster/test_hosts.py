@@ -26,7 +26,7 @@ from seriatim.errors import ConfigError, SeriatimError
 from seriatim.gateways.fix.client import FixClient
 from tests.cluster.hosts import Host, Hosts, request, trade
 from tests.command_line import error_of, output_of, run_process
-from tests.tools.up_process import children
+from tests.tools.processes import subcommands
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = [pytest.mark.system, pytest.mark.timeout(400)]
@@ -185,7 +185,7 @@ def test_up_runs_the_machines_of_an_initialised_cluster_and_restarts_a_member(ho
     assert host.locations["recorder"] == str(host.folder / "log")
     assert host.process is not None
     for starts, victim in enumerate(("node", "driver"), 2):
-        os.kill(children(host.process.pid)[victim], signal.SIGKILL)
+        os.kill(subcommands(host.process.pid)[victim], signal.SIGKILL)
         wait_for(lambda starts=starts: host.log.read_text().count('"node started"') == starts)
     with Client(host.client_config(user="alice", key_file=key)) as alice:
         assert alice.session

@@ -20,11 +20,11 @@ from seriatim.recorder.follow import follow
 from seriatim.sequencer.service.response_channel import channel_to_peer
 from seriatim.venue.supervisor.cluster import SupervisedCluster
 from seriatim.venue.supervisor.services import GatewayProcess
-from seriatim.venue.supervisor.venue import SupervisedVenue
 from tests.bus.bus_help import SMALL_SEGMENTS, flow, has_logged, instrument, order, send_all
 from tests.cluster.cluster_help import STABLE_TIMEOUT_MS, client_of, new_cluster, wait_logged, wait_queried
 from tests.private_network import configure, drop, in_private_network, private_hosts, silent_name_server
 from tests.recorder.recorder_help import take_until
+from tests.venue import Venue
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = pytest.mark.system
@@ -38,22 +38,13 @@ def full_cluster(folder: Path, host: str) -> SupervisedCluster:
 @contextmanager
 def after_a_burst(folder: Path, cluster: SupervisedCluster) -> Iterator[None]:
     """Run a venue, and check that a burst crosses each kind of UDP stream."""
-    with SupervisedVenue(folder) as venue:
-        aeron_dir = venue.add_driver().aeron_dir
-        venue.add_cluster(cluster)
-        venue.add_recorders()
-        venue.add_publishers()
-        venue.start()
-        settings = {"aeron_dir": aeron_dir, "key": cluster.key, "timeout_s": TIMEOUT_S}
-        with (
-            Client(client_config(cluster.config, **settings)) as client,
-            Receiver(cluster=cluster.file, aeron_dir=aeron_dir) as receiver,
-        ):
-            client.call(instrument())
+    with Venue(folder, cluster=cluster, recorder=(), publisher=()) as venue:
+        with venue.client() as client, Receiver(cluster=cluster.file, aeron_dir=venue.aeron_dir) as receiver:
             receiver.wait_until_current(TIMEOUT_S)
             send_all(client, flow(1, 1_000))
             seq = int(client.call(order(10_000, price=1))["seq"][-1])
             wait_for(lambda: seq in receiver.poll()["seq"])
+        settings = {"aeron_dir": venue.aeron_dir, "key": cluster.key, "timeout_s": TIMEOUT_S}
         with follow(1, channel=recorders_of(cluster.file), **settings) as follower:
             assert len(take_until(follower, seq)) > 1_000
         yield
@@ -85,11 +76,8 @@ def test_members_name_a_path_that_is_too_small(tmp_path: Path):
 
 @in_private_network
 def test_a_client_and_its_driver_name_a_path_that_is_too_small(tmp_path: Path):
-    with SupervisedVenue(tmp_path) as venue:
-        driver = venue.add_driver()
-        cluster = venue.add_cluster(new_cluster(tmp_path, hosts=["127.0.0.1"]))
-        venue.start()
-        cluster.leader()
+    with Venue(tmp_path, members=3, hosts=["127.0.0.1"], listing=()) as venue:
+        driver, cluster = venue.driver, venue.cluster
         drop("udp dport 9301-9303 meta length > 1000")
         with Client(client_config(cluster.config, aeron_dir=driver.aeron_dir, key=cluster.key)) as client:
             client.send(flow(1, 100))

@@ -24,10 +24,10 @@ from seriatim.tools.drill.journal_checker import check_events, read_history
 from seriatim.tools.drill.traders import Traders
 from seriatim.venue.supervisor.cluster import SupervisedCluster
 from seriatim.venue.supervisor.process import SupervisedProcess
-from seriatim.venue.supervisor.venue import SupervisedVenue
 from tests.cluster.users_files import admitted, give_own_files, list_users
 from tests.command_line import run_main
 from tests.recorder.recorder_help import logged, replayed_events
+from tests.venue import Venue
 from tests.waiting import TIMEOUT_S, wait_for
 
 OLD, NEW = os.environ.get("SERIATIM_PREVIOUS_PYTHON", ""), sys.executable
@@ -76,14 +76,14 @@ class MixedCluster:
         kinds = "peer", "ingress", "recorder", "publisher"
         options = [f"--{kind}-ports={','.join(next(ports) for _ in range(3))}" for kind in kinds]
         run(OLD, "-m", "seriatim", "cluster", "init", folder / "cluster", "--nodes", 3, *options)
-        self.venue = venue = stack.enter_context(SupervisedVenue(folder))
-        stack.callback(lambda: print(venue.log_tails()))
-        self.cluster = venue.add_cluster(SupervisedCluster(folder / "cluster" / "cluster.toml", ["--segment-mib", "2"]))
+        self.cluster = SupervisedCluster(folder / "cluster" / "cluster.toml", ["--segment-mib", "2"])
         options = "--segment-mib", "1", "--snapshot-every", "5000"
-        machines = zip(self.cluster.members, venue.add_recorders(*options), venue.add_publishers(*options), strict=True)
+        self.venue = venue = Venue(folder, cluster=self.cluster, recorder=options, publisher=options)
+        stack.callback(venue.close)
+        machines = zip(self.cluster.members, venue.recorders, venue.publishers, strict=True)
         self.machines = {machine[0].id: machine for machine in machines}
         give_own_files(self.cluster, "desk", "leaver")
-        self._start(OLD, venue.add_driver(), *self.cluster.members)
+        self._start(OLD, venue.driver, *self.cluster.members)
         self._start(OLD, *(service for machine in self.machines.values() for service in machine[1:]))
 
     def _start(self, python: str, *processes: SupervisedProcess) -> None:

@@ -19,7 +19,6 @@ from websockets.sync.client import ClientConnection, connect
 
 from seriatim import Client, ClientConfig
 from seriatim.auth.keys import read_key
-from seriatim.cluster.clients import client_config
 from seriatim.engine import EventKind
 from seriatim.errors import Disconnected, LogonRefused
 from seriatim.gateways.fix.client import FixClient
@@ -27,13 +26,14 @@ from seriatim.schemas import Side
 from seriatim.tools.traders.base import Trader
 from seriatim.tools.traders.fix import FixTrader
 from seriatim.tools.traders.python import PythonTrader
-from seriatim.venue.supervisor.venue import Stage, SupervisedVenue
-from tests.bus.bus_help import instrument, order, popen
-from tests.cluster.cluster_help import check_journals_agree, journal_events, logons, new_cluster
+from tests.bus.bus_help import order, popen
+from tests.cluster.cluster_help import check_journals_agree, journal_events, logons
 from tests.cluster.gateway_venue import VENUE
 from tests.cluster.steady_flow import SteadyFlow, http_trader
 from tests.command_line import output_of, run_main
 from tests.gateways.http_venue import KEYS, HttpClient, write_http_config
+from tests.venue import Venue
+from tests.venue.processes import list_users
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = pytest.mark.system
@@ -60,44 +60,38 @@ def tls(firm: str = "firm") -> ssl.SSLContext:
     return context
 
 
-class Venue:
+class BusyVenue(Venue):
     """Three members with their own users files, a recorder, and two gateways with mutual TLS."""
 
-    def __init__(self, supervised: SupervisedVenue) -> None:
+    def __init__(self, folder: Path) -> None:
         timeouts = {"election_timeout_ms": 10_000, "stall_timeout_ms": 60_000}  # a new leader would mean new logons
-        self.cluster = cluster = supervised.add_cluster(new_cluster(supervised.folder, with_recorders=True, **timeouts))
-        for member in cluster.members:
-            Path(f"machine-{member.id}").mkdir()
-            Path(f"machine-{member.id}/users.toml").write_text("# Our users.\n")
-            member.command += ["--users", f"machine-{member.id}/users.toml"]
-        self.driver, self.channel = supervised.add_driver().aeron_dir, cluster.config.member(1).recorder
-        recorders = cluster.recorders("--users", "machine-1/users.toml", "--log-file", "recorder.log")
-        self.recorder = supervised.add("recorder", recorders[1])
+        gateways = {kind: ("--config", f"{kind}.toml") for kind in ("http", "fix")}
+        super().__init__(folder, members=3, with_recorders=True, **timeouts, **gateways)
+        for member in self.cluster.members:
+            (machine := Path(f"machine-{member.id}")).mkdir()
+            member.command += ["--users", str(list_users(machine, {}))]
+        self.channel = self.cluster.config.member(1).recorder
+        recorders = self.cluster.recorders("--users", "machine-1/users.toml", "--log-file", "recorder.log")
+        self.recorders = [self.add("recorder", recorders[1])]
         for name in ("server", "renewed", "firm", "guest", "guest-2"):
             create_certificate(name)
         trust("firm")
         head = f'outage-timeout-s = 600\n{VENUE}recorder = "{self.channel}"\n{TLS}'
-        write_http_config(supervised.folder, head)
+        write_http_config(folder, head)
         Path("fix.toml").write_text(f'messages = "fix.log"\n{head}[client.STEADY]\n[client.GUEST]\n')
-        self.http, self.fix = (supervised.add_gateway(kind, "--config", f"{kind}.toml") for kind in ("http", "fix"))
-        supervised.start(Stage.NODES)
-        supervised.administer(instrument())
-        supervised.start()
         self.tls = tls()
         self.tls.load_verify_locations("renewed.pem")
         self.web = HttpClient(self.http.port, tls=self.tls, timeout_s=TIMEOUT_S)
-        wait_for(lambda: self.web.request("GET", "/ready").status == 200)
 
     def admin(self, line: str, *options: object) -> None:
         output_of("admin", *line.split(), "--cluster", self.cluster.file, *options)
 
     def operate(self, line: str) -> None:
         """Run an `admin` command that goes through the log."""
-        self.admin(line, "--key-file", self.cluster.key_file, "--aeron-dir", self.driver, "--timeout", TIMEOUT_S)
+        self.admin(line, "--key-file", self.key_file, "--aeron-dir", self.aeron_dir, "--timeout", TIMEOUT_S)
 
     def config(self, user: str, key_file: str) -> ClientConfig:
-        settings = {"aeron_dir": self.driver, "recorder": self.channel, "timeout_s": TIMEOUT_S}
-        return client_config(self.cluster.config, user=user, key_file=key_file, **settings)
+        return self.client_config(user, key_file=key_file, recorder=self.channel)
 
     @contextmanager
     def stream(self, key: str, firm: str = "firm") -> Iterator[ClientConnection]:
@@ -120,7 +114,7 @@ def wait_written(file: str, text: str) -> None:
 
 
 @contextmanager
-def expect_logon_revoked(venue: Venue, user: str, key_file: str) -> Iterator[None]:
+def expect_logon_revoked(venue: BusyVenue, user: str, key_file: str) -> Iterator[None]:
     with Client(venue.config(user, key_file)) as client:
         yield
         with pytest.raises(LogonRefused):
@@ -128,7 +122,7 @@ def expect_logon_revoked(venue: Venue, user: str, key_file: str) -> Iterator[Non
 
 
 @contextmanager
-def expect_stream_revoked(venue: Venue, key: str, firm: str = "firm") -> Iterator[None]:
+def expect_stream_revoked(venue: BusyVenue, key: str, firm: str = "firm") -> Iterator[None]:
     with venue.stream(key, firm) as stream:
         yield
         with pytest.raises(ConnectionClosed):
@@ -136,7 +130,7 @@ def expect_stream_revoked(venue: Venue, key: str, firm: str = "firm") -> Iterato
 
 
 @contextmanager
-def expect_fix_revoked(venue: Venue, sender: str, password: str = "", firm: str = "firm") -> Iterator[None]:
+def expect_fix_revoked(venue: BusyVenue, sender: str, password: str = "", firm: str = "firm") -> Iterator[None]:
     options = {"password": password, "tls": tls(firm), "timeout_s": TIMEOUT_S, "heartbeat_s": 600}
     with FixClient("127.0.0.1", venue.fix.port, sender=sender, target="SERIATIM", **options) as client:
         yield
@@ -146,21 +140,21 @@ def expect_fix_revoked(venue: Venue, sender: str, password: str = "", firm: str 
             client.log_on()
 
 
-def change_user(venue: Venue) -> None:
+def change_user(venue: BusyVenue) -> None:
     venue.admin("user add desk desk.key")
     for file, change in (("desk.key", "rotate desk desk-2.key"), ("desk-2.key", "remove desk")):
         with expect_logon_revoked(venue, "desk", file):
             venue.admin(f"user {change}")
 
 
-def change_operator_key(venue: Venue) -> None:
+def change_operator_key(venue: BusyVenue) -> None:
     venue.admin("operator-key rotate venue-2.key --keep-old")
     with expect_logon_revoked(venue, "", f"{venue.cluster.key_file}.retiring"):
         venue.admin("operator-key revoke-old")
     venue.cluster.key = read_key("venue-2.key")
 
 
-def change_api_key(venue: Venue) -> None:
+def change_api_key(venue: BusyVenue) -> None:
     venue.admin("api-key add bot bot.key")
     for file, change in (("bot.key", "rotate bot bot-2.key"), ("bot-2.key", "remove bot")):
         with expect_stream_revoked(venue, key := read_key(file).decode()):
@@ -168,14 +162,14 @@ def change_api_key(venue: Venue) -> None:
         assert venue.web.request("GET", "/orders", headers={"Authorization": f"Bearer {key}"}).status == 401
 
 
-def change_fix_client(venue: Venue) -> None:
+def change_fix_client(venue: BusyVenue) -> None:
     venue.admin("fix-client add ACME acme.key")
     for file, change in (("acme.key", "rotate ACME acme-2.key"), ("acme-2.key", "remove ACME")):
         with expect_fix_revoked(venue, "ACME", read_key(file).decode()):
             venue.admin(f"fix-client {change}")
 
 
-def change_certificates(venue: Venue) -> None:
+def change_certificates(venue: BusyVenue) -> None:
     for suffix in ("pem", "key"):
         Path(f"renewed.{suffix}").replace(f"server.{suffix}")
     trust("firm", "guest")
@@ -186,7 +180,7 @@ def change_certificates(venue: Venue) -> None:
             venue.admin("reload")
 
 
-def refuse_bad_files(venue: Venue) -> None:
+def refuse_bad_files(venue: BusyVenue) -> None:
     texts = {file: file.read_text() for pattern in ("*.toml", "machine-*/*.toml") for file in Path().glob(pattern)}
     for file in texts:
         file.write_text("[unfinished")
@@ -198,7 +192,7 @@ def refuse_bad_files(venue: Venue) -> None:
             file.write_text(text)
 
 
-def rotate_logs(venue: Venue) -> None:
+def rotate_logs(venue: BusyVenue) -> None:
     for file in ("recorder.log", "fix.log"):
         Path(file).rename(f"{file}.1")
     for process in (*venue.cluster.members, venue.recorder, venue.http, venue.fix):
@@ -207,7 +201,7 @@ def rotate_logs(venue: Venue) -> None:
     wait_written("fix.log", "STEADY")
 
 
-def change_instruments(venue: Venue) -> None:
+def change_instruments(venue: BusyVenue) -> None:
     Path("listing.csv").write_text("Symbol;Tick size;Lot size\r\nFIR;0,01;1\r\nELM;0,5;1\r\n", "utf-8-sig")
     venue.operate("instrument import listing.csv")
     venue.wait_tradable("FIR", "1.01", 1)
@@ -220,7 +214,7 @@ def change_instruments(venue: Venue) -> None:
     venue.wait_tradable("FIRS", "1.005", expected=False)
 
 
-def change_calendar(venue: Venue) -> None:
+def change_calendar(venue: BusyVenue) -> None:
     today = datetime.now(UTC).date()
     table = f'timezone = "UTC"\nhours = {{ "00:00" = "continuous" }}\nholidays = [{today}, {today + timedelta(1)}]\n'
     Path("calendars.toml").write_text(f"[calendar.trees]\n{table}")
@@ -236,7 +230,7 @@ CHANGES = (
 )
 
 
-def trade_during_changes(venue: Venue, traders: list[Trader]) -> list[int]:
+def trade_during_changes(venue: BusyVenue, traders: list[Trader]) -> list[int]:
     """Return the quantities of the orders sent."""
     with ExitStack() as stack:
         flows = [stack.enter_context(SteadyFlow(trader, PAUSE_S)) for trader in traders]
@@ -250,8 +244,8 @@ def trade_during_changes(venue: Venue, traders: list[Trader]) -> list[int]:
 @pytest.mark.timeout(900)
 def test_no_change_disconnects_another_client_or_loses_an_order(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.chdir(tmp_path)
-    with SupervisedVenue(tmp_path) as supervised:
-        venue = Venue(supervised)
+    with BusyVenue(tmp_path) as venue:
+        wait_for(lambda: venue.web.request("GET", "/ready").status == 200)
         venue.admin("user add steady steady.key")
         config, fix = venue.config("steady", "steady.key"), FixTrader(venue.fix.port, sender="STEADY", tls=venue.tls)
         traders = [PythonTrader(lambda: config), fix, http_trader(venue.http.port, venue.tls)]

@@ -20,7 +20,7 @@ from seriatim.engine import Filled, MassCancel, NewOrder, OrdType, Side, TimeInF
 from seriatim.marketdata import AsyncReceiver
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.dataset.imported import import_file, save
-from tests.recorder.recorder_help import WatchedRecorder
+from tests.venue import Venue
 
 START = datetime(2024, 3, 1, 14, 30, tzinfo=UTC)
 DAY_S = 86_400
@@ -298,12 +298,8 @@ def test_without_the_program_the_day_is_the_same(tmp_path: Path, case: str):
 @pytest.fixture(scope="module")
 def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SupervisedNode]:
     """A venue with a recorder, for which each playback would otherwise wait."""
-    with (
-        SupervisedNode(options=("--segment-mib", "2")) as node,
-        WatchedRecorder(node.journal, tmp_path_factory.mktemp("events") / "log", node.aeron_dir) as recorder,
-    ):
-        recorder.await_serving()
-        yield node
+    with Venue(tmp_path_factory.mktemp("venue"), recorder=("--segment-mib", "1"), listing=()) as venue:
+        yield venue.node
 
 
 class InterruptedPlayback(Playback):

@@ -3,42 +3,17 @@
 `tests/root/test_page_examples.py` runs all of the guide's commands.
 """
 
-import json
-import re
 import runpy
-import shlex
 from collections import Counter, defaultdict
 from decimal import Decimal
-from pathlib import Path
-from typing import NamedTuple
 
 import pytest
 
-from seriatim.engine import Cancelled, CancelReason, Event, Filled, Rejected
-from tests.command_line import output_of
+from seriatim.engine import Cancelled, CancelReason, Filled, Rejected
 from tests.dataset.scripted_day import OPEN_NS, SECOND_NS, trading_day
+from tests.examples.questions_guide import PAGE, ROOT, Day
 
-ROOT = Path(__file__).parents[2]
-PAGE = (ROOT / "docs/guides/journal-questions.md").read_text()
 USERS = {2: "alice", 3: "carol", 4: "bob"}
-
-
-class Day(NamedTuple):
-    folder: Path
-    events: list[tuple[int, int, Event]]
-    """Seq, minute after the open, and event."""
-
-    def of(self, kind: type) -> list:
-        return [event for _, _, event in self.events if isinstance(event, kind)]
-
-    def answer(self, heading: str, *options: str) -> str:
-        """The output of the command below a heading."""
-        line = re.search(rf"## {heading}\n\n```sh\n(.*?)\n```", PAGE, re.DOTALL)[1].replace("\\\n", "")
-        arguments = shlex.split(line.partition(" --csv")[0])[1:]
-        return output_of(*(self.folder if word == "monday" else word for word in arguments), *options)
-
-    def rows(self, heading: str) -> list[dict]:
-        return [json.loads(line) for line in self.answer(heading, "--json").splitlines()]
 
 
 @pytest.fixture(scope="module")

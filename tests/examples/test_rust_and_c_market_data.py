@@ -13,19 +13,16 @@ import numpy as np
 import pytest
 
 from seriatim import Client
-from seriatim.cluster.clients import client_config
-from seriatim.cluster.config import load_cluster
 from seriatim.engine import NO_PRICE, NewOrder, Side
 from seriatim.marketdata import UPDATE, Receiver, UpdateKind
 from seriatim.schemas import TradingPhase
 from seriatim.venue.supervisor.helpers import free_port, freeze
-from seriatim.venue.supervisor.venue import SupervisedVenue
 from tests import cargo
 from tests.bus.bus_help import instrument, suspended
-from tests.cluster.cluster_help import new_cluster
 from tests.examples.c_library import Failure, Library
 from tests.examples.c_receiver import TIMEOUT_NS, CReceiver
 from tests.marketdata.market_help import INSTRUMENT, PublishingVenue, market
+from tests.venue import Venue
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = [pytest.mark.system, pytest.mark.timeout(2_400)]  # a plain `pytest` may have to compile the clients
@@ -205,12 +202,8 @@ def test_a_forked_child_gets_an_error_and_leaves_the_streams_alone(library: Libr
 
 
 def test_a_clients_receiver_follows_the_advertised_publishers(library: Library, tmp_path: Path):
-    with SupervisedVenue(tmp_path) as venue:
-        aeron_dir = venue.add_driver().aeron_dir
-        cluster = venue.add_cluster(new_cluster(tmp_path, with_publishers=True))
-        publishers = venue.add_publishers()
-        venue.start()
-        config = client_config(load_cluster(cluster.file), aeron_dir=aeron_dir, key=cluster.key, timeout_s=TIMEOUT_S)
+    with Venue(tmp_path, members=3, publisher=(), listing=()) as venue:
+        aeron_dir, cluster, publishers, config = venue.aeron_dir, venue.cluster, venue.publishers, venue.client_config()
         settings = {"aeron_dir": aeron_dir, "key_file": cluster.key_file, "timeout_ns": TIMEOUT_NS}
         with Client(config) as trader, library.connect(members=[config.members[0]], **settings) as client:
             with pytest.raises(Failure, match=r"INVALID_ARGUMENT: publishers is set"):

@@ -15,14 +15,14 @@ from typing import Any
 import numpy as np
 import pytest
 
-from seriatim import Client, ClientConfig, subscribe
+from seriatim import subscribe
 from seriatim.engine import LIVE_ORDER, AmendInstrument, Instrument, NewOrder, Side
 from seriatim.schemas import FollowEnd
-from seriatim.venue.supervisor.venue import SupervisedVenue
 from tests.bus.bus_help import instrument
 from tests.bus.funded_market import funded_market
 from tests.examples.c_library import ROOT, CClient, Failure, Library, build
 from tests.recorder.subscriber_help import echoing, take
+from tests.venue import Venue
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = [pytest.mark.system, pytest.mark.timeout(2_400)]  # a plain `pytest` may have to compile the clients
@@ -35,16 +35,9 @@ def library() -> Library:
 
 
 @pytest.fixture
-def venue(library: Library, tmp_path: Path) -> Iterator[SupervisedVenue]:  # noqa: ARG001  (it starts after the build)
-    with SupervisedVenue(tmp_path) as venue:
-        venue.add_node()
-        venue.add_recorders()
-        venue.start()
+def venue(library: Library, tmp_path: Path) -> Iterator[Venue]:  # noqa: ARG001  (it starts after the build)
+    with Venue(tmp_path, recorder=(), listing=()) as venue:
         yield venue
-
-
-def config_of(venue: SupervisedVenue) -> ClientConfig:
-    return ClientConfig(aeron_dir=venue.aeron_dir, timeout_s=TIMEOUT_S)
 
 
 class CSubscription(CClient):
@@ -73,11 +66,11 @@ def subscribed(library: Library, kind: str, *topics: str, position: Any = (), **
     return CSubscription(library, subscription[0])
 
 
-def test_each_kind_of_start_selects_the_messages_that_python_gets(library: Library, venue: SupervisedVenue):
+def test_each_kind_of_start_selects_the_messages_that_python_gets(library: Library, venue: Venue):
     def start(kind: str, position: Any = ()) -> CSubscription:
         return subscribed(library, kind, "news", "größe", position=position, aeron_dir=venue.aeron_dir)
 
-    with Client(config_of(venue)) as client, subscribe("news", "größe", config=client.config) as python:
+    with venue.client() as client, subscribe("news", "größe", config=client.config) as python:
         for topic, payload in ("news", b""), ("other", b"x"), ("größe", bytes(range(250)) * 64), ("news", b"third"):
             client.publish(topic, payload)
         expected = [
@@ -105,16 +98,16 @@ def test_each_kind_of_start_selects_the_messages_that_python_gets(library: Libra
         assert refused.value.reason == FollowEnd.OTHER_JOURNAL
 
 
-def test_an_invalid_subscription_is_named(library: Library, venue: SupervisedVenue):
+def test_an_invalid_subscription_is_named(library: Library, venue: Venue):
     for text, kind, topic in ("start->kind is 99", "NONE", "a"), ("first seq", "POSITION", "a"), ('to ""', "NOW", ""):
         with pytest.raises(Failure, match=f"INVALID_ARGUMENT: .*{text}"):
             subscribed(library, kind, topic, aeron_dir=venue.aeron_dir)
 
 
-def test_a_long_outage_is_an_error_after_which_nothing_is_lost(library: Library, venue: SupervisedVenue):
+def test_a_long_outage_is_an_error_after_which_nothing_is_lost(library: Library, venue: Venue):
     settings = {"aeron_dir": venue.aeron_dir, "timeout_ns": 3 * 10**9, "reconnect_ns": 10**8}
-    with Client(config_of(venue)) as client, subscribed(library, "NOW", "news", **settings) as subscription:
-        venue.processes["recorder"].kill()
+    with venue.client() as client, subscribed(library, "NOW", "news", **settings) as subscription:
+        venue.recorder.kill()
         seq = client.publish("news", b"")
         with pytest.raises(Failure, match="DISCONNECTED: cannot reconnect to a recorder"):
             subscription.receive()
@@ -124,7 +117,7 @@ def test_a_long_outage_is_an_error_after_which_nothing_is_lost(library: Library,
         assert subscription.receive()[0] == seq
 
 
-def test_a_waiting_subscription_refuses_other_threads_and_gets_no_signals(library: Library, venue: SupervisedVenue):
+def test_a_waiting_subscription_refuses_other_threads_and_gets_no_signals(library: Library, venue: Venue):
     def is_refused() -> bool:
         try:
             subscription.get("subscription_position", "SeriatimLogPosition")
@@ -142,12 +135,12 @@ def test_a_waiting_subscription_refuses_other_threads_and_gets_no_signals(librar
         statuses = [path.read_text() for path in Path("/proc/self/task").glob("*/status")]
         masks = [re.search(r"SigBlk:\s(\w+)", status)[1] for status in statuses if "seriatim-client" in status]
         assert {int(mask, 16) >> signal.SIGTERM - 1 & 1 for mask in masks} == {1}
-        with Client(config_of(venue)) as client:
+        with venue.client() as client:
             seq = client.publish("news", b"")
         assert receiving.result()[0] == seq
 
 
-def test_requests_of_many_threads_get_their_own_replies(library: Library, venue: SupervisedVenue):
+def test_requests_of_many_threads_get_their_own_replies(library: Library, venue: Venue):
     ffi, text = library.ffi, library.ffi.new("char[]", b"once")
 
     def request(payload: bytes, key: Any = ffi.NULL, timeout_ns: int = TIMEOUT_NS) -> tuple[Any, ...]:
@@ -157,16 +150,16 @@ def test_requests_of_many_threads_get_their_own_replies(library: Library, venue:
         key, payloads = ffi.new("SeriatimKey *", [text, 0]), [b"%d" % n for n in range(500)]
         with pytest.raises(Failure, match=r"NO_RESPONSE: .*echo"):
             request(b"keyed", key, 10**7)
-        with echoing(config_of(venue)):
+        with echoing(venue.client_config()):
             assert [reply[3] for reply in pool.map(request, payloads)] == payloads
         assert request(b"keyed", key)[3] == b"keyed"  # the reply has arrived while nobody waited
 
 
-def test_queries_return_what_python_gets(library: Library, venue: SupervisedVenue):
+def test_queries_return_what_python_gets(library: Library, venue: Venue):
     ffi = library.ffi
     amended = AmendInstrument(1, Instrument(2, "ELM", Decimal("0.05"), Decimal(10)))
     venue.administer(instrument(), amended, *funded_market(20, "", account=7))
-    with Client(config_of(venue), name="desk") as python:
+    with venue.client(name="desk") as python:
         for cl_ord_id, side, quantity in (1, Side.SELL, 5), (2, Side.BUY, 2), (3, Side.SELL, 1):
             python.call(NewOrder(cl_ord_id, 20, side, quantity, 100, account=7))
         orders, balances = python.orders(), python.balances()
@@ -190,7 +183,7 @@ def test_queries_return_what_python_gets(library: Library, venue: SupervisedVenu
         assert Decimal(listings[1].tick_mantissa).scaleb(listings[1].tick_exponent) == Decimal("0.05")
 
 
-def test_a_cargo_project_outside_the_checkout_runs_the_guides_examples(venue: SupervisedVenue, tmp_path: Path):
+def test_a_cargo_project_outside_the_checkout_runs_the_guides_examples(venue: Venue, tmp_path: Path):
     """It has no lock file, like a user's new project. Its compiled crates are kept between runs."""
     blocks = dict(
         re.findall(r"^```(ini|rust)\n(.*?)^```", (ROOT / "docs/guides/rust-and-c.md").read_text(), re.S | re.M)

@@ -19,7 +19,7 @@ import numpy as np
 
 from seriatim import Client, administer_many
 from seriatim.engine import RevokeKey
-from tests.gateways.customer_venue import BID, CustomerVenue, customer_venue
+from tests.gateways.customer_venue import BID, CustomerVenue
 
 
 def processes(pid: int | str) -> Iterator[Path]:
@@ -78,8 +78,8 @@ def main() -> None:
         sides, samples = [], defaultdict(lambda: ([], []))
         for customers in 10, options.customers:
             folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
-            venue = stack.enter_context(customer_venue(folder, options.nodes))
-            sides.append((venue, stack.enter_context(Client(venue.config))))
+            venue = stack.enter_context(CustomerVenue(folder, options.nodes))
+            sides.append((venue, stack.enter_context(Client(venue.client_config()))))
             fill(*sides[-1], customers)
         for number in range(options.samples):
             for index, side in enumerate(sides):

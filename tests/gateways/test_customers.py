@@ -19,7 +19,7 @@ from seriatim.engine import (
 )
 from seriatim.errors import CommandRejected, ConfigError, FollowRefused
 from seriatim.gateways.http.keys import hash_of
-from tests.gateways.customer_venue import BID, CustomerVenue, customer_venue, logs_on
+from tests.gateways.customer_venue import BID, CustomerVenue, logs_on
 from tests.waiting import TIMEOUT_S
 
 pytestmark = [pytest.mark.system, pytest.mark.timeout(400)]
@@ -27,7 +27,7 @@ pytestmark = [pytest.mark.system, pytest.mark.timeout(400)]
 
 @pytest.fixture(scope="module", params=[1, 3], ids=["node", "cluster"])
 def venue(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory):
-    with customer_venue(tmp_path_factory.mktemp("customers"), request.param) as venue:
+    with CustomerVenue(tmp_path_factory.mktemp("customers"), request.param) as venue:
         yield venue
 
 
@@ -45,10 +45,13 @@ def test_a_key_works_from_its_ack_until_the_ack_of_its_revocation(venue: Custome
     assert venue.request("ann").status == 401
     venue.operate(*venue.sign_up("ann"), IssueKey("ann", hash_of("reader"), read_only=True))
     assert [venue.request(key, "/orders", BID).status for key in ("ann", "ann", "reader")] == [201, 201, 403]
-    with socket(venue.ports[0], "/stream", "ann") as stream, socket(venue.ports[2], "/", "ann") as prices:
+    with (
+        socket(venue.ports["http"], "/stream", "ann") as stream,
+        socket(venue.ports["http-market-data"], "/", "ann") as prices,
+    ):
         prices.send("{}")
         assert len(json.loads(stream.recv(TIMEOUT_S))["orders"]) == 2
-        with Client(venue.config) as operator:
+        with Client(venue.client_config()) as operator:
             administer(operator, RevokeKey("ann", hash_of("ann")))
             assert venue.request("ann", "/orders", BID).status != 201
         assert venue.request("ann").status == 401
@@ -76,7 +79,7 @@ def test_a_frozen_customer_reads_and_a_closed_one_is_gone(venue: CustomerVenue):
 
 def test_a_batch_reports_each_result_and_is_safe_to_repeat(venue: CustomerVenue):
     batch = [each for number in range(400) for each in venue.sign_up(f"c{number}")] + [venue.deposit("typo")]
-    with Client(venue.config) as operator:
+    with Client(venue.client_config()) as operator:
         for _ in range(2):
             *accepted, rejected = administer_many(operator, iter(batch))
             assert (accepted, rejected.reason) == ([None] * 1_200, RejectReason.INVALID_OWNER)
@@ -109,7 +112,7 @@ def test_a_customer_is_reached_by_the_name_of_its_fix_client(venue: CustomerVenu
 def test_a_trader_neither_manages_nor_reads_customers(venue: CustomerVenue, tmp_path: Path):
     file = tmp_path / "key"
     assert venue.admin("user", "add", "desk", file).returncode == 0
-    with Client(venue.config_of("desk", file)) as desk:
+    with Client(venue.client_config("desk", key_file=file)) as desk:
         commands = SetCustomerStatus(CustomerAction.OPEN, "x"), IssueKey("ann", hash_of("x")), RevokeKey("ann", None)
         assert {each.reason for each in administer_many(desk, commands)} == {RejectReason.NOT_ALLOWED}
         for read in desk.customers, desk.funds:

@@ -140,7 +140,9 @@ class TlsVenue(Venue):
             return super().client(user)
         files = (self.folder / name for name in ("authority.pem", f"{firm}.pem", f"{firm}.key"))
         fallback = Fallback(f"127.0.0.1:{self.ports['grpc']}", *files)
-        return super().client(user, fallback=fallback, ingress=f"aeron:udp?endpoint=127.0.0.1:{free_port()}")
+        return Client(
+            self.client_config(user, fallback=fallback, ingress=f"aeron:udp?endpoint=127.0.0.1:{free_port()}")
+        )
 
 
 @pytest.fixture(scope="module")
@@ -232,7 +234,7 @@ def test_a_renewal_applies_to_all_ports_once_it_is_complete_and_its_expiry_is_re
             ssl.cert_time_to_seconds(venue.websockets(stack, "chained")[0].socket.getpeercert()["notAfter"]) * 10**9
         )
     wait_for(lambda: all(end_ns in venue.metric(kind, "certificate expiry ns") for kind in GATEWAYS))
-    wait_for(lambda: all(has_logged(each, "expires soon", '"subject": "server"') for each in venue.gateways.values()))
+    wait_for(lambda: all(has_logged(venue.processes[kind], "expires soon", '"subject": "server"') for kind in GATEWAYS))
     assert not has_logged(venue.processes["http"], "expires soon", "firms.pem")
 
 

@@ -29,7 +29,7 @@ from seriatim.venue.supervisor.services import GatewayProcess
 from tests.cluster.hosts import Hosts
 from tests.command_line import output_of
 from tests.gateways.customer_crowd import processes
-from tests.gateways.customer_venue import BID, CustomerVenue, customer_venue, logs_on
+from tests.gateways.customer_venue import BID, CustomerVenue, logs_on
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = [pytest.mark.system, pytest.mark.timeout(400)]
@@ -55,7 +55,7 @@ def totals(venue: CustomerVenue, file: Path) -> list[str] | int:
 @pytest.mark.parametrize("nodes", [1, 3])
 def test_a_removal_that_no_gateway_has_seen_is_no_rotation(tmp_path: Path, nodes: int):
     """The gateway is paused while it restarts, so no command waits for it."""
-    with customer_venue(tmp_path, nodes, venue_file='[user]\n[fix.client.KEPT]\npassword = "kept"\n') as venue:
+    with CustomerVenue(tmp_path, nodes, venue_file='[user]\n[fix.client.KEPT]\npassword = "kept"\n') as venue:
         succeed(venue, "fix-client", "add", "ACME", tmp_path / "old")
         venue.operate(venue.deposit("fix:ACME"))
         os.kill(killed := fix_gateways(venue).pop(), signal.SIGKILL)
@@ -66,11 +66,11 @@ def test_a_removal_that_no_gateway_has_seen_is_no_rotation(tmp_path: Path, nodes
         finally:
             with suppress(ProcessLookupError):
                 os.kill(paused, signal.SIGCONT)
-        wait_for(lambda: query_owner(venue.config, "fix:ACME").binding is BindingStatus.LOCKED)
+        wait_for(lambda: query_owner(venue.client_config(), "fix:ACME").binding is BindingStatus.LOCKED)
 
 
 def test_a_removal_counts_although_the_folder_moves_in_the_same_restart(tmp_path: Path):
-    with customer_venue(tmp_path) as venue:
+    with CustomerVenue(tmp_path) as venue:
         succeed(venue, "fix-client", "add", "KEPT", tmp_path / "kept")
         without = (venue.folder / "fix.toml").read_text()
         succeed(venue, "fix-client", "add", "ACME", tmp_path / "old")
@@ -82,13 +82,13 @@ def test_a_removal_counts_although_the_folder_moves_in_the_same_restart(tmp_path
         (moved / "fix.toml").write_text(without)
         venue.start()
         venue.admin("fix-client", "add", "ACME", tmp_path / "new")
-        assert query_owner(venue.config, "fix:ACME").binding is BindingStatus.LOCKED
+        assert query_owner(venue.client_config(), "fix:ACME").binding is BindingStatus.LOCKED
 
 
 @pytest.mark.parametrize(("kind", "prefix"), [("user", ""), ("fix-client", "fix:")])
 @pytest.mark.parametrize("options", [(), ("--halt",)])
 def test_a_restore_keeps_a_rotated_secret_and_locks_a_reused_name(tmp_path: Path, kind: str, prefix: str, options):
-    with customer_venue(tmp_path) as venue:
+    with CustomerVenue(tmp_path) as venue:
         for name in "ROTATED", "EARLY", "LATE":
             if name == "LATE":
                 venue.back_up()
@@ -105,7 +105,7 @@ def test_a_restore_keeps_a_rotated_secret_and_locks_a_reused_name(tmp_path: Path
 
 @pytest.mark.parametrize("is_restored", [False, True])
 def test_every_credential_keeps_its_funds_when_a_node_becomes_a_cluster(tmp_path: Path, is_restored: bool):
-    with customer_venue(tmp_path, venue_file="[user]\n") as venue:
+    with CustomerVenue(tmp_path, venue_file="[user]\n") as venue:
         for kind, prefix in ("user", ""), ("fix-client", "fix:"), ("api-key", "key:"):
             succeed(venue, kind, "add", "ANN", tmp_path / kind)
             venue.operate(venue.deposit(f"{prefix}ANN"))
@@ -132,25 +132,25 @@ def test_the_guides_steps_after_a_restore_give_every_lost_command_its_result(tmp
         key("add", "bob", tmp_path / "stranger")
         venue.operate(transfers[3])
 
-    with customer_venue(tmp_path) as venue:
+    with CustomerVenue(tmp_path) as venue:
         key("add", "bob", tmp_path / "bob")
         venue.back_up()
         settings = (venue.folder / "http.toml").read_text()
         transfers = [venue.deposit("c8", 5), venue.deposit("key:bob"), Withdraw("out", 1, "key:bob", "USD", 9)]
         transfers.append(venue.deposit("key:bob", 7))
         lost_history(transfers)
-        with Client(venue.config) as operator:
+        with Client(venue.client_config()) as operator:
             before = operator.funds().balances, operator.customers()
         (venue.folder / "http.toml").write_text(settings)
         venue.restore()
         lost_history(transfers)
-        with Client(venue.config) as operator:
+        with Client(venue.client_config()) as operator:
             assert (operator.funds().balances, operator.customers()) == before
         assert [totals(venue, tmp_path / each) for each in ("robot", "stranger", "bob")] == [["5"], ["7"], 401]
 
 
 def test_a_firm_at_an_open_gateway_is_disabled_by_its_comp_id(tmp_path: Path):
-    with customer_venue(tmp_path, has_keys=False) as venue:
+    with CustomerVenue(tmp_path, has_keys=False) as venue:
         (file := tmp_path / "password").write_text("")
         assert logs_on(venue, "fix-client", "DESK", file)
         succeed(venue, "user", "disable", "fix:DESK")
@@ -158,10 +158,10 @@ def test_a_firm_at_an_open_gateway_is_disabled_by_its_comp_id(tmp_path: Path):
 
 
 def test_a_gateway_that_cannot_list_its_clients_bars_a_funded_successor(tmp_path: Path):
-    with customer_venue(tmp_path) as venue:
+    with CustomerVenue(tmp_path) as venue:
         succeed(venue, "user", "add", "broker", tmp_path / "key")
         venue.operate(venue.deposit(tenant_owner("RICH", "broker")))
-        with closing(ClientLister("fix:", lambda: venue.config_of("broker", tmp_path / "key"))) as lister:
+        with closing(ClientLister("fix:", lambda: venue.client_config("broker", key_file=tmp_path / "key"))) as lister:
             for secret in "old", "", "new":
                 lister.update({name: ClientOwner("", name, Secret(secret)) for name in ("RICH", "POOR") if secret})
                 lister.listed.result(TIMEOUT_S)
@@ -169,7 +169,7 @@ def test_a_gateway_that_cannot_list_its_clients_bars_a_funded_successor(tmp_path
 
 
 def test_a_gateway_that_outlives_a_restore_holds_its_clients_until_the_log_has_them(tmp_path: Path):
-    with customer_venue(tmp_path) as venue, closing(ClientLister("fix:", lambda: venue.config)) as lister:
+    with CustomerVenue(tmp_path) as venue, closing(ClientLister("fix:", venue.client_config)) as lister:
         for secret in "old", "", "new":
             lister.update({"ACME": ClientOwner("", "ACME", Secret(secret))} if secret else {})
             lister.listed.result(TIMEOUT_S)
@@ -181,7 +181,7 @@ def test_a_gateway_that_outlives_a_restore_holds_its_clients_until_the_log_has_t
         assert lister.is_pending("ACME")
         venue.restore()
         wait_for(lambda: not lister.is_pending("ACME"))
-        assert query_owner(venue.config, "fix:ACME", asks_node=True).binding is BindingStatus.LOCKED
+        assert query_owner(venue.client_config(), "fix:ACME", asks_node=True).binding is BindingStatus.LOCKED
 
 
 def test_an_http_gateway_that_outlives_a_restore_gives_each_key_its_own_funds(tmp_path: Path):
@@ -196,10 +196,10 @@ def test_an_http_gateway_that_outlives_a_restore_gives_each_key_its_own_funds(tm
     file = tmp_path / "own.toml"
     write(ann="ann", jones="old")
     with (
-        customer_venue(tmp_path, has_keys=False) as venue,
+        CustomerVenue(tmp_path, has_keys=False) as venue,
         GatewayProcess(venue.aeron_dir, "--config", str(file), protocol="http") as gateway,
     ):
-        venue.ports = [gateway.port]
+        venue.ports["http"] = gateway.port
         venue.operate(venue.deposit("key:ann", 50), venue.deposit("key:jones"))
         venue.back_up()
         for secrets in {}, {"jones": "new"}:
@@ -221,7 +221,7 @@ def test_a_reused_name_waits_for_the_log_although_no_generation_has_begun(tmp_pa
         lister.listed.result(TIMEOUT_S)
 
     may_respond = threading.Event()
-    with customer_venue(tmp_path) as venue, closing(ClientLister("fix:", lambda: venue.config)) as lister:
+    with CustomerVenue(tmp_path) as venue, closing(ClientLister("fix:", venue.client_config)) as lister:
         list_with(ACME="old")
         venue.operate(venue.deposit("fix:ACME"))
         venue.stop()
@@ -240,11 +240,11 @@ def test_a_reused_name_waits_for_the_log_although_no_generation_has_begun(tmp_pa
         may_respond.set()
         assert is_held
         lister.listed.result(TIMEOUT_S)
-        assert query_owner(venue.config, "fix:ACME", asks_node=True).binding is BindingStatus.LOCKED
+        assert query_owner(venue.client_config(), "fix:ACME", asks_node=True).binding is BindingStatus.LOCKED
 
 
 def test_one_command_enables_the_owners_that_a_restore_without_records_has_locked(tmp_path: Path):
-    with customer_venue(tmp_path) as venue:
+    with CustomerVenue(tmp_path) as venue:
         for name in "ABC":
             succeed(venue, "fix-client", "add", name, tmp_path / name)
         venue.back_up()
@@ -260,7 +260,7 @@ def test_one_command_enables_the_owners_that_a_restore_without_records_has_locke
 
 
 def test_a_customer_whose_name_a_user_takes_is_shown_as_locked(tmp_path: Path):
-    with customer_venue(tmp_path) as venue:
+    with CustomerVenue(tmp_path) as venue:
         venue.operate(*venue.sign_up("c1"))
         venue.admin("user", "add", "c1", tmp_path / "key")
         assert "c1 is locked" in venue.admin("customer", "show", "c1").stderr
@@ -268,14 +268,17 @@ def test_a_customer_whose_name_a_user_takes_is_shown_as_locked(tmp_path: Path):
 
 
 def test_a_restore_gives_nobody_the_funds_of_an_earlier_key_of_that_name(tmp_path: Path):
-    with customer_venue(tmp_path, has_keys=False) as venue:
+    with CustomerVenue(tmp_path, has_keys=False) as venue:
         assert venue.admin("api-key", "add", "jones", tmp_path / "old").returncode == 0
         venue.operate(venue.deposit("key:jones"), *venue.sign_up("kept"))
 
         def has_prices() -> bool:
             with (
                 suppress(InvalidStatus),
-                connect(f"ws://127.0.0.1:{venue.ports[2]}/", additional_headers={"Authorization": "Bearer kept"}),
+                connect(
+                    f"ws://127.0.0.1:{venue.ports['http-market-data']}/",
+                    additional_headers={"Authorization": "Bearer kept"},
+                ),
             ):
                 return True
             return False

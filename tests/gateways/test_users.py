@@ -9,7 +9,7 @@ import pytest
 from websockets.exceptions import ConnectionClosed
 
 import seriatim
-from seriatim.client import administer
+from seriatim.client import Client, administer
 from seriatim.client._instruments import instruments
 from seriatim.config import IPC
 from seriatim.engine import NewOrder, RiskScope, SetLimits, SetUserStatus, Side, UserAction
@@ -150,7 +150,7 @@ def test_disabling_ends_and_refuses_logons_on_every_route_and_leaves_others_alon
         relay = stack.enter_context(GatewayProcess(direct.config.aeron_dir, protocol="grpc"))
         unreachable_channel = f"aeron:udp?endpoint=127.0.0.1:{free_port()}"
         remote = stack.enter_context(
-            exchange.client("firm", ingress=unreachable_channel, fallback=f"127.0.0.1:{relay.port}")
+            Client(exchange.client_config("firm", ingress=unreachable_channel, fallback=f"127.0.0.1:{relay.port}"))
         )
         follower = stack.enter_context(seriatim.follow(1, "events", **target))
         stack.enter_context(direct)

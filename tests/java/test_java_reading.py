@@ -8,19 +8,15 @@ import numpy as np
 import pytest
 
 from seriatim import Client, ClientConfig, open_journal
-from seriatim.cluster.clients import client_config
-from seriatim.cluster.config import load_cluster
 from seriatim.engine import Side
 from seriatim.journal.maintenance.backup import backup
 from seriatim.marketdata import UPDATE, Receiver, UpdateKind
 from seriatim.tools.commands.journal.restore import restore
 from seriatim.venue.supervisor.process import SupervisedProcess
-from seriatim.venue.supervisor.venue import SupervisedVenue
-from tests.bus.bus_help import SMALL_SEGMENTS, instrument
 from tests.bus.funded_market import funded_market
-from tests.cluster.cluster_help import new_cluster
 from tests.java.java_client import BUILD_TIMEOUT_S, JavaProgram, class_path
 from tests.marketdata.market_help import INSTRUMENT, market
+from tests.venue import Venue
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = [pytest.mark.system, pytest.mark.timeout(BUILD_TIMEOUT_S)]
@@ -35,12 +31,8 @@ def compiled() -> None:
 
 
 @pytest.fixture(scope="module")
-def venue(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SupervisedVenue]:
-    with SupervisedVenue(tmp_path_factory.mktemp("venue")) as venue:
-        venue.add_node(*SMALL_SEGMENTS)
-        venue.add_recorders()
-        venue.start()
-        venue.administer(*funded_market(20, ""))
+def venue(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Venue]:
+    with Venue(tmp_path_factory.mktemp("venue"), recorder=(), listing=funded_market(20, "")) as venue:
         yield venue
 
 
@@ -48,19 +40,19 @@ def start(scenario: str, aeron_dir: str) -> JavaProgram:
     return JavaProgram(SOURCE, scenario, f"aeron_dir={aeron_dir}")
 
 
-def test_a_subscription_starts_where_it_is_asked(venue: SupervisedVenue):
+def test_a_subscription_starts_where_it_is_asked(venue: Venue):
     with start("aSubscriptionStartsWhereItIsAsked", venue.aeron_dir) as program:
         assert program.finish() == [open_journal(venue.journal).source.journal_id.hex()]
 
 
-def test_polling_messages_allocates_nothing(venue: SupervisedVenue):
+def test_polling_messages_allocates_nothing(venue: Venue):
     with start("pollingMessagesAllocatesNothing", venue.aeron_dir) as program:
         assert program.finish() == []
 
 
-def test_reads_ride_through_a_restart_of_the_recorder(venue: SupervisedVenue):
+def test_reads_ride_through_a_restart_of_the_recorder(venue: Venue):
     with start("readsRideThroughARestartOfTheRecorder", venue.aeron_dir) as program:
-        for step, act in ("kill", venue.processes["recorder"].kill), ("start", venue.start):
+        for step, act in ("kill", venue.recorder.kill), ("start", venue.start):
             program.expect(step)
             act()
             program.send()
@@ -68,35 +60,34 @@ def test_reads_ride_through_a_restart_of_the_recorder(venue: SupervisedVenue):
 
 
 def test_every_reader_learns_of_a_restore(tmp_path: Path):
-    with SupervisedVenue(tmp_path) as venue:
-        venue.add_driver()
-        node, [recorder] = venue.add_node(), venue.add_recorders()
+    with (
+        Venue(tmp_path, recorder=(), separate_driver=True, listing=()) as venue,
+        start("everyReaderLearnsOfARestore", venue.aeron_dir) as program,
+    ):
+        program.expect("back up")
+        backup(venue.journal, tmp_path / "copy")
+        program.send()
+        program.expect("restore")
+        venue.recorder.stop(), venue.node.stop()
+        restore(tmp_path / "copy", venue.journal)
         venue.start()
-        with start("everyReaderLearnsOfARestore", venue.aeron_dir) as program:
-            program.expect("back up")
-            backup(venue.journal, tmp_path / "copy")
-            program.send()
-            program.expect("restore")
-            recorder.stop(), node.stop()
-            restore(tmp_path / "copy", venue.journal)
-            venue.start()
-            with Client(ClientConfig(aeron_dir=venue.aeron_dir, timeout_s=TIMEOUT_S)) as client:
-                client.publish_many("news", [b"new"] * 50)
-            program.send()
-            assert program.finish() == []
+        with Client(ClientConfig(aeron_dir=venue.aeron_dir, timeout_s=TIMEOUT_S)) as client:
+            client.publish_many("news", [b"new"] * 50)
+        program.send()
+        assert program.finish() == []
 
 
-def test_the_last_event_counts_only_completed_futures(venue: SupervisedVenue):
+def test_the_last_event_counts_only_completed_futures(venue: Venue):
     with start("theLastEventCountsOnlyCompletedFutures", venue.aeron_dir) as program:
         assert program.finish() == []
 
 
-def test_an_instance_proves_a_position(venue: SupervisedVenue):
+def test_an_instance_proves_a_position(venue: Venue):
     with start("anInstanceProvesAPosition", venue.aeron_dir) as program:
         assert program.finish() == []
 
 
-def test_thousands_of_requests_wait_at_once(venue: SupervisedVenue):
+def test_thousands_of_requests_wait_at_once(venue: Venue):
     service = "service", f"{SOURCE.with_name('echo_service.py')}:Echo", "--aeron-dir", venue.aeron_dir
     with start("thousandsOfRequestsWaitAtOnce", venue.aeron_dir) as program:
         program.expect("serve")
@@ -105,7 +96,7 @@ def test_thousands_of_requests_wait_at_once(venue: SupervisedVenue):
             assert program.finish() == []
 
 
-def test_queries_return_their_tables(venue: SupervisedVenue):
+def test_queries_return_their_tables(venue: Venue):
     with start("queriesReturnTheirTables", venue.aeron_dir) as program:
         assert program.finish() == [
             "Listing[id=20, symbol=F20, tickSize=0.01, lotSize=1, phase=Continuous, isListed=true, successor=0, "
@@ -168,13 +159,8 @@ def test_a_receiver_allocates_nothing_and_knows_its_state(tmp_path: Path):
 
 @pytest.mark.serial
 def test_with_its_own_driver_it_learns_a_clusters_addresses_and_survives_the_leader(tmp_path: Path):
-    with SupervisedVenue(tmp_path) as venue:
-        venue.add_driver()
-        cluster = venue.add_cluster(new_cluster(tmp_path, with_recorders=True, with_publishers=True))
-        venue.add_recorders(marketdata=())
-        venue.start()
-        venue.administer(instrument())
-        member = client_config(load_cluster(cluster.file), key=cluster.key).members[0]
+    with Venue(tmp_path, members=3, recorder=(), publisher=(), publisher_in_recorder=True) as venue:
+        cluster, member = venue.cluster, venue.client_config().members[0]
         settings = f"member={member}", f"key_file={cluster.key_file}"
         with JavaProgram(SOURCE, "aClusterNamesItsRecordersAndPublishers", *settings) as program:
             program.expect("kill the leader")

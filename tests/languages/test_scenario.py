@@ -17,15 +17,12 @@ from pathlib import Path
 import pytest
 
 from seriatim import subscribe
-from seriatim.cluster.clients import client_config
-from seriatim.cluster.config import load_cluster
 from seriatim.engine import Asset, Deposit, FundedInstrument, Instrument
-from seriatim.venue.supervisor.venue import SupervisedVenue
 from tests import cargo
-from tests.cluster.cluster_help import new_cluster
 from tests.examples.c_library import compile_program
 from tests.java.java_client import CHECKED, class_path
 from tests.recorder.subscriber_help import echoing, take
+from tests.venue import Venue
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = [pytest.mark.system, pytest.mark.timeout(2_400)]  # a plain `pytest` may have to compile the clients
@@ -82,14 +79,10 @@ def market(instrument: int) -> list[object]:
 
 
 def test_four_languages_lose_and_repeat_nothing(commands: list[list[object]], tmp_path: Path):
-    with SupervisedVenue(tmp_path) as venue, ExitStack() as stack:
-        aeron_dir = venue.add_driver().aeron_dir
-        cluster = venue.add_cluster(new_cluster(tmp_path, with_recorders=True, with_publishers=True))
-        recorders = dict(zip(cluster.members, venue.add_recorders(), strict=True))
-        venue.add_publishers()
-        venue.start()
-        venue.administer(Asset("LOT", 0), Asset("USD", 2), *(each for n in range(1, 5) for each in market(n)))
-        config = client_config(load_cluster(cluster.file), aeron_dir=aeron_dir, key=cluster.key, timeout_s=TIMEOUT_S)
+    listing = Asset("LOT", 0), Asset("USD", 2), *(each for n in range(1, 5) for each in market(n))
+    with Venue(tmp_path, members=3, recorder=(), publisher=(), listing=listing) as venue, ExitStack() as stack:
+        aeron_dir, cluster, config = venue.aeron_dir, venue.cluster, venue.client_config()
+        recorders = dict(zip(cluster.members, venue.recorders, strict=True))
         stack.enter_context(echoing(config))
         arguments = cluster.file, aeron_dir, cluster.key_file, config.members[0]
         programs = [stack.enter_context(running(*each, n, *arguments)) for n, each in enumerate(commands, 1)]

@@ -1,8 +1,7 @@
 """Helpers for market data tests: a venue with a publisher, and checks of a receiver's books."""
 
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
-from dataclasses import dataclass
+from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
 from typing import NamedTuple
@@ -16,10 +15,8 @@ from seriatim.marketdata import Books, Receiver, UpdateKind
 from seriatim.marketdata.feed import MARKET_COUNTER_TYPE_ID
 from seriatim.marketdata.settings import MARKET_STREAM, SNAPSHOT_STREAM
 from seriatim.tools.drill.book_checker import digest_of_books, digest_of_engine
-from seriatim.venue.supervisor.node import SupervisedNode
-from seriatim.venue.supervisor.services import PublisherProcess
-from seriatim.venue.supervisor.venue import SupervisedVenue
-from tests.bus.bus_help import SMALL_SEGMENTS, counters, flow, instrument, send_all
+from tests.bus.bus_help import counters, flow, instrument, send_all
+from tests.venue import Venue
 from tests.waiting import wait_for
 
 INSTRUMENT = 1
@@ -33,15 +30,14 @@ HEARTBEAT_TYPE_ID = 11
 """Type id of the counter with which Aeron's driver tracks a client's liveness."""
 
 
-@dataclass
 class PublishingVenue:
-    """A node, its publisher, a client, and an oracle engine that executes the same commands."""
+    """A running node and its publisher, a client, and an oracle engine that executes the same commands."""
 
-    venue: SupervisedNode
-    publisher: PublisherProcess
-    client: Client
-    engine: Engine
-    next_id: int = 1
+    def __init__(self, venue: Venue, client: Client) -> None:
+        self.venue, self.publisher, self.client = venue.node, venue.publisher, client
+        self.engine, self.next_id = Engine(), 1
+        client.call(instrument())
+        self.engine.execute_bytes(client.session, instrument().encode())
 
     def trade(self, count: int, seed: int = 1) -> None:
         """Send `count` commands and wait for their responses."""
@@ -100,21 +96,10 @@ def wait_for_old_streams(aeron_dir: str) -> None:
 @contextmanager
 def market(folder: Path, aeron_dir: str | None, *options: str) -> Iterator[PublishingVenue]:
     """Start a venue with one instrument. Without `aeron_dir` the node runs its own driver."""
-    with ExitStack() as stack:
-        if aeron_dir is not None:
-            wait_for_old_streams(aeron_dir)
-        venue = stack.enter_context(SupervisedVenue(folder, aeron_dir or ""))
-        node = venue.add_node(*SMALL_SEGMENTS)
-        venue.start()
-        client = stack.enter_context(Client(node.client_config()))
-        client.call(instrument())
-        publisher = venue.add(
-            "market data", PublisherProcess(node.journal, folder / "public", node.aeron_dir, *options)
-        )
-        publisher.start()
-        engine = Engine()
-        engine.execute_bytes(client.session, instrument().encode())
-        yield PublishingVenue(node, publisher, client, engine)
+    if aeron_dir is not None:
+        wait_for_old_streams(aeron_dir)
+    with Venue(folder, aeron_dir=aeron_dir or "", publisher=options, listing=()) as venue, venue.client() as client:
+        yield PublishingVenue(venue, client)
 
 
 class LineState(NamedTuple):

@@ -8,18 +8,16 @@ from pathlib import Path
 import pytest
 
 from seriatim._core.route import response_channel
-from seriatim.auth.keys import write_key
 from seriatim.client import Client
-from seriatim.engine import Engine
 from seriatim.marketdata import Receiver
 from seriatim.recorder.follow import follow
 from seriatim.tools.network.namespaces import Network
-from seriatim.venue.supervisor.node import SupervisedNode
-from seriatim.venue.supervisor.services import PublisherProcess, RecorderProcess
-from tests.bus.bus_help import SMALL_SEGMENTS, external_driver, instrument
+from seriatim.venue.supervisor.services import SMALL_LOG
+from tests.bus.bus_help import external_driver, instrument
 from tests.gateways.networks import DESK, DESK_HOST, VENUE, VENUE_HOST, machines
 from tests.marketdata.market_help import Listener, PublishingVenue
 from tests.recorder.recorder_help import take_until
+from tests.venue import Venue
 
 pytestmark = pytest.mark.system
 
@@ -57,26 +55,18 @@ def network() -> Iterator[Network]:
 
 @pytest.fixture(scope="module")
 def remote(network: Network, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Remote]:
-    folder = tmp_path_factory.mktemp("remote")
-    write_key(folder / "key")
-    shared = "--key-file", str(folder / "key"), "--listen-beyond-loopback"
+    allow_remote = "--listen-beyond-loopback"
+    parts = {
+        "node": (allow_remote, *on_all_hosts("--ingress", INGRESS_PORT)),
+        "recorder": (allow_remote, *SMALL_LOG, *on_all_hosts("--serve", RECORDER_PORT)),
+        "publisher": (allow_remote, "--channel", FEED, *on_all_hosts("--requests", REQUEST_PORT)),
+    }
     with ExitStack() as stack:
         with network.inside(VENUE_HOST):
-            options = *shared, *SMALL_SEGMENTS, *on_all_hosts("--ingress", INGRESS_PORT)
-            node = stack.enter_context(SupervisedNode(folder / "journal", options=options))
-            options = *shared, *on_all_hosts("--serve", RECORDER_PORT)
-            stack.enter_context(
-                RecorderProcess(node.journal, folder / "log", aeron_dir=node.aeron_dir, options=options)
-            )
-            options = *shared, "--channel", FEED, *on_all_hosts("--requests", REQUEST_PORT)
-            publisher = stack.enter_context(PublisherProcess(node.journal, folder / "public", node.aeron_dir, *options))
+            venue = stack.enter_context(Venue(tmp_path_factory.mktemp("remote"), listing=(), **parts))
         with network.inside(DESK_HOST):
             aeron_dir = stack.enter_context(external_driver())
-        client = stack.enter_context(Client(node.client_config(key_file=folder / "key")))
-        client.call(instrument())
-        engine = Engine()
-        engine.execute_bytes(client.session, instrument().encode())
-        yield Remote(PublishingVenue(node, publisher, client, engine), aeron_dir, folder / "key")
+        yield Remote(PublishingVenue(venue, stack.enter_context(venue.client())), aeron_dir, venue.key_file)
 
 
 @pytest.mark.parametrize(

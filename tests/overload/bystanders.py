@@ -13,7 +13,7 @@ from seriatim.engine import EventKind, NewOrder, Side
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.fix.message import Message
 from tests.gateways.deployment import TIME, order
-from tests.overload.venue import ELM, Venue
+from tests.overload.venue import ELM, LoadedVenue
 from tests.waiting import TIMEOUT_S
 
 Levels = list[tuple[int, int]]
@@ -25,7 +25,7 @@ RESTING = 5
 class Bystanders:
     """All of them bid in ELM. Each action is for one thread at a time, and checks its response."""
 
-    def __init__(self, venue: Venue, stack: ExitStack) -> None:
+    def __init__(self, venue: LoadedVenue, stack: ExitStack) -> None:
         self._venue, self._ids, self._markers = venue, itertools.count(100), itertools.count(1_000)
         self._trader, self._marker, self._seller = (stack.enter_context(venue.client()) for _ in range(3))
         self._firm, self._watcher = venue.firm("DESK"), venue.firm("WATCHER", "fix-market-data")

@@ -21,7 +21,7 @@ from pathlib import Path
 from seriatim import Client, SequencedMessage, Service
 from tests.command_line import SERIATIM
 from tests.overload.soak import PAUSE_S, flood, report
-from tests.overload.venue import Venue, running_venue
+from tests.overload.venue import LoadedVenue
 from tests.waiting import TIMEOUT_S
 
 
@@ -37,7 +37,7 @@ class Local(Remote):
 
 
 @contextmanager
-def running_service(venue: Venue, service: type[Service], *options: str) -> Iterator[int]:
+def running_service(venue: LoadedVenue, service: type[Service], *options: str) -> Iterator[int]:
     """Yield the id of its process."""
     options += f"--aeron-dir={venue.aeron_dir}", f"--snapshots={venue.folder / 'service-snapshots'}"
     if venue.cluster_file:
@@ -75,7 +75,7 @@ def main() -> None:
     with ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
         venue = stack.enter_context(
-            running_venue(folder, options.nodes, *["--no-back-pressure"] * options.no_back_pressure)
+            LoadedVenue(folder, options.nodes, *["--no-back-pressure"] * options.no_back_pressure)
         )
         log = next(path.parent for path in sorted(folder.rglob("log.json")) if '"contra_session"' in path.read_text())
         pids = {

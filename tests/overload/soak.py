@@ -21,7 +21,7 @@ from seriatim import open_journal
 from seriatim.engine import MassCancel
 from seriatim.tools.bench.percentiles import percentiles_us
 from tests.overload.bystanders import Bystanders
-from tests.overload.venue import Venue, crossing_orders, running_venue
+from tests.overload.venue import LoadedVenue, crossing_orders
 from tests.waiting import wait_for
 
 PAUSE_S = 0.05
@@ -30,7 +30,7 @@ DEPTH, WINDOW = 100, 65_536
 PAYLOAD = bytes(256)
 
 
-def flood(venue: Venue, kind: str, seconds: float) -> tuple[int, float]:
+def flood(venue: LoadedVenue, kind: str, seconds: float) -> tuple[int, float]:
     """Send as fast as possible, and then cancel all orders. Return the commands sent, and the time of that cancel."""
     with venue.client() as client:
         deadline, rows = time.monotonic() + seconds, crossing_orders(200_000)
@@ -75,7 +75,7 @@ def report(title: str, samples: dict[str, list[int]]) -> None:
         print(f"{name:16}{len(times_ns):8}{cells}", flush=True)
 
 
-def check_views(venue: Venue, bystanders: Bystanders) -> None:
+def check_views(venue: LoadedVenue, bystanders: Bystanders) -> None:
     """Compare each view's book with the journal's. The reads of a bystander's orders check themselves."""
     bystanders.await_new_bid(*bystanders.views)
     journal = next(venue.folder.glob("**/meta.lmdb")).parent
@@ -98,7 +98,7 @@ def main() -> None:
     with ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
         flags = "--keep=1", *["--no-back-pressure"] * options.no_back_pressure
-        venue = stack.enter_context(running_venue(folder, options.nodes, *flags))
+        venue = stack.enter_context(LoadedVenue(folder, options.nodes, *flags))
         flooder = stack.enter_context(ProcessPoolExecutor(1, multiprocessing.get_context("spawn")))
         bystanders = Bystanders(venue, stack)
         quiet_until = time.monotonic() + options.seconds / 4

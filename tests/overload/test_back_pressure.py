@@ -18,7 +18,7 @@ import pytest
 from seriatim import Client
 from seriatim.engine import EventKind, MassCancel, NewOrder, RiskScope, SetKillSwitch, SetLimits, Side
 from tests.gateways.deployment import order
-from tests.overload.venue import ELM, crossing_orders, running_venue, send_all
+from tests.overload.venue import ELM, LoadedVenue, crossing_orders, send_all
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = pytest.mark.system
@@ -59,7 +59,7 @@ def is_throttled_within(client: Client, rounds: int) -> bool:
 
 @pytest.mark.parametrize("nodes", [1, 3])
 def test_slow_recorders_throttle_a_flood_and_nobody_else(tmp_path: Path, nodes: int):
-    with running_venue(tmp_path, nodes) as venue, venue.client() as heavy, venue.client() as light:
+    with LoadedVenue(tmp_path, nodes) as venue, venue.client() as heavy, venue.client() as light:
         with slowed(venue.recorder_pids()):
             assert is_throttled_within(heavy, 100)
             assert light.send(ORDERS[:1_000]) == 1_000
@@ -70,7 +70,7 @@ def test_slow_recorders_throttle_a_flood_and_nobody_else(tmp_path: Path, nodes: 
 
 
 def test_one_slow_member_throttles_nobody(tmp_path: Path):
-    with running_venue(tmp_path, 3) as venue, venue.client() as client:
+    with LoadedVenue(tmp_path, 3) as venue, venue.client() as client:
         slow, *others = venue.recorder_pids()
         for pid in others:  # they would lag too on a small machine
             os.kill(pid, signal.SIGSTOP)
@@ -84,7 +84,7 @@ def test_one_slow_member_throttles_nobody(tmp_path: Path):
 
 def test_the_setting_turns_it_off(tmp_path: Path):
     with (
-        running_venue(tmp_path, 1, "--no-back-pressure") as venue,
+        LoadedVenue(tmp_path, 1, "--no-back-pressure") as venue,
         venue.client() as client,
         slowed(venue.recorder_pids()),
     ):
@@ -92,7 +92,7 @@ def test_the_setting_turns_it_off(tmp_path: Path):
 
 
 def test_a_session_far_above_its_rate_limit_is_throttled(tmp_path: Path):
-    with running_venue(tmp_path, 1, "--no-back-pressure") as venue, venue.client() as client:
+    with LoadedVenue(tmp_path, 1, "--no-back-pressure") as venue, venue.client() as client:
         client.call(SetLimits(RiskScope.SESSION, client.session, rate_interval_ns=10**9, messages_max=100))
         assert is_throttled_within(client, 5)
         assert client.call(MassCancel())["kind"][-1] == EventKind.MASS_CANCELLED
@@ -100,14 +100,14 @@ def test_a_session_far_above_its_rate_limit_is_throttled(tmp_path: Path):
 
 
 def test_a_killed_session_that_keeps_sending_is_throttled(tmp_path: Path):
-    with running_venue(tmp_path, 1, "--no-back-pressure") as venue, venue.client() as client:
+    with LoadedVenue(tmp_path, 1, "--no-back-pressure") as venue, venue.client() as client:
         client.call(SetKillSwitch(RiskScope.SESSION, client.session, engaged=True))
         assert is_throttled_within(client, 5)
 
 
 def test_a_throttled_fix_firm_gets_every_response_and_its_neighbour_trades(tmp_path: Path):
     count = 13_000
-    with running_venue(tmp_path, 1) as venue, venue.client() as operator, venue.firm("LIGHT") as light:
+    with LoadedVenue(tmp_path, 1) as venue, venue.client() as operator, venue.firm("LIGHT") as light:
         operator.call(SetLimits(RiskScope.ACCOUNT, 7, rate_interval_ns=10**9, messages_max=10))
         with venue.firm("HEAVY") as heavy:
             for number in range(count):
@@ -121,7 +121,7 @@ def test_a_throttled_fix_firm_gets_every_response_and_its_neighbour_trades(tmp_p
 
 def test_cancel_on_disconnect_does_not_wait_for_the_backlog_of_a_throttled_fix_firm(tmp_path: Path):
     count, tables = 14_000, '[fix.client.HEAVY]\ncancel-on-disconnect = "0s"\n'
-    with running_venue(tmp_path, 1, tables=tables) as venue, venue.client() as operator:
+    with LoadedVenue(tmp_path, 1, tables=tables) as venue, venue.client() as operator:
         operator.call(SetLimits(RiskScope.ACCOUNT, 7, rate_interval_ns=10**9, messages_max=10))
         (heavy := venue.firm("HEAVY")).log_on()
         heavy.send("D", order("resting", 1, 1, "5", "OAK"))

@@ -1,13 +1,9 @@
 """The venue of `seriatim up` with the instruments OAK and ELM, and its clients."""
 
 import json
-import shutil
-import signal
-import subprocess
 import time
-from collections.abc import Iterator
-from contextlib import closing, contextmanager
-from dataclasses import dataclass
+from contextlib import closing
+from functools import cached_property
 from http.client import HTTPConnection
 from pathlib import Path
 from typing import Any
@@ -15,36 +11,27 @@ from typing import Any
 import numpy as np
 
 from seriatim import Client
-from seriatim._common.ports import free_ports
-from seriatim.cluster.clients import venue_config
 from seriatim.engine import COMMAND, CommandKind, OrdType, Side, TimeInForce
 from seriatim.gateways.fix.client import FixClient
 from seriatim.marketdata import Receiver
-from seriatim.venue.supervisor.driver import fresh_aeron_dir
-from tests.command_line import SERIATIM
 from tests.tools.processes import children
+from tests.venue import Up
 from tests.waiting import TIMEOUT_S
 
 OAK, ELM = 1, 2
 INSTRUMENTS = "".join(f"[instrument.{name}]\ntick-size = 1\nlot-size = 1\n" for name in ("OAK", "ELM"))
-PORTS = "http", "http-market-data", "fix", "fix-market-data"
 
 
-@dataclass(frozen=True)
-class Venue:
-    folder: Path
-    aeron_dir: str
-    ports: dict[str, int]
-    api_key: str
-    pid: int
+class LoadedVenue(Up):
+    """`tables` are added to its venue file."""
 
-    @property
-    def cluster_file(self) -> Path | None:
-        return path if (path := self.folder / "cluster.toml").exists() else None
+    def __init__(self, folder: Path, nodes: int, *options: str, tables: str = "") -> None:
+        (folder / "venue.toml").write_text(INSTRUMENTS + tables)
+        super().__init__(folder, f"--nodes={nodes}", *options)
 
-    def client(self, **identity) -> Client:
-        key = {"key_file": self.folder / "operator.key"} if self.cluster_file else {}
-        return Client(venue_config(self.cluster_file, aeron_dir=self.aeron_dir, timeout_s=TIMEOUT_S, **key), **identity)
+    @cached_property
+    def api_key(self) -> str:
+        return self.locations["key"]
 
     def receiver(self) -> Receiver:
         return Receiver(aeron_dir=self.aeron_dir, cluster=self.cluster_file)
@@ -62,25 +49,11 @@ class Venue:
         return FixClient("127.0.0.1", self.ports[port], sender=sender, **settings)
 
     def recorder_pids(self) -> list[int]:
-        return [pid for pid in children(self.pid) if "recorder" in Path(f"/proc/{pid}/cmdline").read_text().split("\0")]
-
-
-@contextmanager
-def running_venue(folder: Path, nodes: int, *options: str, tables: str = "") -> Iterator[Venue]:
-    (folder / "venue.toml").write_text(INSTRUMENTS + tables)
-    aeron_dir, ports = fresh_aeron_dir(), dict(zip(PORTS, free_ports(len(PORTS)), strict=True))
-    addresses = [f"--{name}=127.0.0.1:{port}" for name, port in ports.items()]
-    command = [*SERIATIM, "up", folder, f"--nodes={nodes}", f"--aeron-dir={aeron_dir}", "--json", *addresses, *options]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
-        try:
-            yield Venue(folder, aeron_dir, ports, json.loads(process.stdout.readline())["key"], process.pid)
-        finally:
-            process.send_signal(signal.SIGINT)
-            try:
-                process.wait(TIMEOUT_S)
-            finally:
-                process.kill()
-                shutil.rmtree(aeron_dir, ignore_errors=True)
+        return [
+            pid
+            for pid in children(self.process.pid)
+            if "recorder" in Path(f"/proc/{pid}/cmdline").read_text().split("\0")
+        ]
 
 
 def crossing_orders(count: int) -> np.ndarray:

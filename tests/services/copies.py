@@ -5,12 +5,12 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from threading import Event
-from typing import Self
+from typing import Any, Self
 
 from seriatim import Client, ClientConfig
 from seriatim.metrics.counters import counts
 from seriatim.venue.supervisor.process import SupervisedProcess
-from seriatim.venue.supervisor.venue import SupervisedVenue
+from tests.venue import Venue
 from tests.waiting import wait_for
 
 HOSTED = Path(__file__).with_name("hosted.py")
@@ -19,7 +19,7 @@ HOSTED = Path(__file__).with_name("hosted.py")
 class Copy(SupervisedProcess):
     """A copy that ends with its venue. Its callbacks hang while `hang_file` exists."""
 
-    def __init__(self, venue: SupervisedVenue, service_class: str, *options: str) -> None:
+    def __init__(self, venue: Venue, service_class: str, *options: str) -> None:
         name = f"{service_class}-{len(venue.processes)}"
         self.hang_file = venue.folder / f"hang-{name}"
         options = f"--aeron-dir={venue.aeron_dir}", f"--snapshots={venue.folder / 'snapshots'}", *options
@@ -77,3 +77,8 @@ class Requests:
         count = self.count + 20
         wait_for(lambda: self._job.done() or (self.count >= count and self.version >= version))
         assert not self._job.done(), self._job.exception()
+
+
+def service_venue(folder: Path, **parts: Any) -> Venue:
+    """A node without instruments, its recorder, and a media driver that outlives both."""
+    return Venue(folder, separate_driver=True, listing=(), **{"recorder": ()} | parts)

@@ -9,32 +9,26 @@ from pathlib import Path
 import pytest
 
 from seriatim import Client, ClientConfig
-from seriatim.auth.keys import write_key
 from seriatim.errors import NodeFailed
-from seriatim.venue.supervisor.venue import SupervisedVenue
 from tests.command_line import output_of, run_process
-from tests.services.copies import HOSTED, Copy, Requests, counters
+from tests.services.copies import HOSTED, Copy, Requests, counters, service_venue
+from tests.venue import Venue
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = pytest.mark.system
 
 
 @pytest.fixture
-def venue(tmp_path: Path) -> Iterator[SupervisedVenue]:
-    with SupervisedVenue(tmp_path) as venue:
-        venue.add_driver()
-        venue.add_node()
-        venue.add_recorders()
-        venue.start()
+def venue(tmp_path: Path) -> Iterator[Venue]:
+    with service_venue(tmp_path) as venue:
         yield venue
-        print(venue.log_tails())
 
 
-def config(venue: SupervisedVenue, **settings) -> ClientConfig:
+def config(venue: Venue, **settings) -> ClientConfig:
     return ClientConfig(aeron_dir=venue.aeron_dir, timeout_s=TIMEOUT_S, **settings)
 
 
-def started(venue: SupervisedVenue, service_class: str, *options: str, name: str = "Account") -> Copy:
+def started(venue: Venue, service_class: str, *options: str, name: str = "Account") -> Copy:
     """Each copy has an empty directory, as on a new host."""
     folder = venue.folder / f"host-{len(venue.processes)}"
     (copy := Copy(venue, service_class, f"--name={name}", f"--snapshots={folder}", *options)).start()
@@ -48,21 +42,21 @@ def failure_of(copy: Copy) -> str:
     return " ".join(copy.text.split())
 
 
-def ask(venue: SupervisedVenue, payload: bytes, topic: str = "add") -> bytes:
+def ask(venue: Venue, payload: bytes, topic: str = "add") -> bytes:
     with Client(config(venue)) as client:
         return client.request(topic, payload).payload
 
 
-def manage(venue: SupervisedVenue, *arguments: object) -> str:
+def manage(venue: Venue, *arguments: object) -> str:
     return output_of("service", *arguments, "--aeron-dir", venue.aeron_dir)
 
 
-def listed(venue: SupervisedVenue) -> dict:
+def listed(venue: Venue) -> dict:
     return json.loads(manage(venue, "list", "--json"))["services"][0]
 
 
 @pytest.mark.parametrize("is_local", [False, True], ids=["recorder", "log"])
-def test_new_versions_take_over_under_traffic_and_the_old_ones_exit(venue: SupervisedVenue, is_local: bool):
+def test_new_versions_take_over_under_traffic_and_the_old_ones_exit(venue: Venue, is_local: bool):
     options = [f"--log={venue.log}"] * is_local
     old = [started(venue, "Account", *options) for _ in range(2)]
     with Requests(lambda: config(venue)) as requests:
@@ -78,7 +72,7 @@ def test_new_versions_take_over_under_traffic_and_the_old_ones_exit(venue: Super
     assert (result := run_process("service", f"{HOSTED}:AccountV3", *against)).returncode == 0, result
 
 
-def test_code_with_other_outputs_continues_after_all_copies_have_stopped_under_traffic(venue: SupervisedVenue):
+def test_code_with_other_outputs_continues_after_all_copies_have_stopped_under_traffic(venue: Venue):
     old = [started(venue, "Account") for _ in range(2)]
     with Requests(lambda: config(venue)) as requests:
         requests.await_replies()
@@ -89,7 +83,7 @@ def test_code_with_other_outputs_continues_after_all_copies_have_stopped_under_t
         requests.await_replies(2)
 
 
-def test_a_new_version_refuses_a_state_that_misses_inputs(venue: SupervisedVenue):
+def test_a_new_version_refuses_a_state_that_misses_inputs(venue: Venue):
     old = started(venue, "Account")
     wait_for(lambda: listed(venue)["state_seq"])
     assert ask(venue, b"5") == b"1 5"
@@ -101,7 +95,7 @@ def test_a_new_version_refuses_a_state_that_misses_inputs(venue: SupervisedVenue
     assert ask(venue, b"5") == b"2 15"
 
 
-def test_an_input_that_raises_is_skipped_and_a_fix_may_be_a_new_version(venue: SupervisedVenue):
+def test_an_input_that_raises_is_skipped_and_a_fix_may_be_a_new_version(venue: Venue):
     copies = [started(venue, "Account") for _ in range(2)]
     with Client(config(venue)) as client:
         seq = client.publish_many("add", [b"1", b"2", b"three"])
@@ -113,7 +107,7 @@ def test_an_input_that_raises_is_skipped_and_a_fix_may_be_a_new_version(venue: S
     assert ask(venue, b"0") == b"2 11"
 
 
-def test_a_service_without_a_snapshot_skips_an_input_as_if_it_had_never_come(venue: SupervisedVenue):
+def test_a_service_without_a_snapshot_skips_an_input_as_if_it_had_never_come(venue: Venue):
     with Client(config(venue)) as client:
         seq = client.publish_many("add", [b"1", b"2", b"three"])
     (copy := Copy(venue, "Rows")).spawn()
@@ -125,7 +119,7 @@ def test_a_service_without_a_snapshot_skips_an_input_as_if_it_had_never_come(ven
     assert ask(venue, b"4") == b"4 of 3"
 
 
-def test_an_input_that_hangs_can_be_skipped_after_a_stop(venue: SupervisedVenue):
+def test_an_input_that_hangs_can_be_skipped_after_a_stop(venue: Venue):
     copy = started(venue, "Seen")
     copy.hang_file.touch()
     with Client(config(venue)) as client:
@@ -137,7 +131,7 @@ def test_an_input_that_hangs_can_be_skipped_after_a_stop(venue: SupervisedVenue)
     assert ask(venue, b"4").startswith(b"1 4 ")
 
 
-def test_a_service_with_a_set_replays_across_stops_from_any_start(venue: SupervisedVenue):
+def test_a_service_with_a_set_replays_across_stops_from_any_start(venue: Venue):
     for _ in range(3):
         with Client(config(venue)) as client:
             client.publish_many("add", [b"1", b"10", b"100"])
@@ -151,7 +145,7 @@ def test_a_service_with_a_set_replays_across_stops_from_any_start(venue: Supervi
         assert "the log's" not in copy.text
 
 
-def test_a_renamed_service_waits_for_the_operator(venue: SupervisedVenue):
+def test_a_renamed_service_waits_for_the_operator(venue: Venue):
     old = started(venue, "Account")
     assert (ask(venue, b"5"), old.exit_code()) == (b"1 5", 0)
     with pytest.raises(NodeFailed, match="seriatim service rename Account Balance"):
@@ -171,21 +165,21 @@ def test_a_renamed_service_waits_for_the_operator(venue: SupervisedVenue):
     wait_for(lambda: counters(venue.aeron_dir, "outputs") == {"Second 1": 2})
 
 
-def test_a_large_state_reaches_a_new_host(venue: SupervisedVenue):
+def test_a_large_state_reaches_a_new_host(venue: Venue):
     old = started(venue, "Large")
     assert (ask(venue, b"5"), old.exit_code()) == (b"1 5", 0)
     assert "the log's" in started(venue, "AccountV2").text
     assert ask(venue, b"1") == b"2 7"
 
 
-def test_a_failing_snapshot_stops_no_copy(venue: SupervisedVenue):
+def test_a_failing_snapshot_stops_no_copy(venue: Venue):
     copy = started(venue, "Unsaveable", "--snapshot-interval=0.1")
     copy.await_log("RecursionError")
     wait_for(lambda: counters(venue.aeron_dir, "snapshot failed") == {"Account 1": 1})
     assert (ask(venue, b"5"), copy.exit_code()) == (b"1 5", 0)
 
 
-def test_copies_agree_on_the_order_of_a_set_of_strings(venue: SupervisedVenue, monkeypatch: pytest.MonkeyPatch):
+def test_copies_agree_on_the_order_of_a_set_of_strings(venue: Venue, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setitem(os.environ, "PYTHONHASHSEED", "random")
     names = b"ash birch cedar elm fir larch maple oak pine yew"
     started(venue, "Dealers", name="s")
@@ -200,15 +194,10 @@ def test_a_service_with_rights_per_topic_runs_and_loses_no_output_that_it_may_no
             "".join(f'[{it}]\nkey-file = "{it}.key"\nroles = ["topics"]\n{lists}' for it in ("ann", "bob"))
         )
 
-    for name in "operator", "ann", "bob":
-        write_key(tmp_path / f"{name}.key")
-    users, key = tmp_path / "users.toml", tmp_path / "operator.key"
+    venue = service_venue(tmp_path, users={"ann": [], "bob": []})
+    users, key = tmp_path / "users.toml", venue.key_file
     allow()
-    with SupervisedVenue(tmp_path) as venue:
-        venue.add_driver()
-        venue.add_node(f"--key-file={key}", f"--users={users}")
-        venue.add_recorders(f"--key-file={key}", f"--users={users}")
-        venue.start()
+    with venue:
         ann, bob = ((f"--user={it}", f"--key-file={tmp_path / it}.key") for it in ("ann", "bob"))
         account, tally = started(venue, "Account", *ann), started(venue, "Tally", *bob, name="Tally")
         with Client(config(venue, key_file=key)) as client:
@@ -226,7 +215,7 @@ def test_a_service_with_rights_per_topic_runs_and_loses_no_output_that_it_may_no
             assert "may not send its output 1" in failure_of(tally)
             assert "may not send" in output_of("service", "list", "--aeron-dir", venue.aeron_dir, "--key-file", key)
             allow("out")
-            venue.processes["node"].process.send_signal(signal.SIGHUP)
-            wait_for(lambda: "reloaded" in "".join(venue.processes["node"].log))
+            venue.node.process.send_signal(signal.SIGHUP)
+            wait_for(lambda: "reloaded" in "".join(venue.node.log))
             tally.start()
             wait_for(lambda: counters(venue.aeron_dir, "outputs").get("bob/Tally 1") == 3)

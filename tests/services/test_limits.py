@@ -4,24 +4,20 @@ from pathlib import Path
 
 import pytest
 
-from seriatim import Client, ClientConfig, administer, subscribe
+from seriatim import Client, administer, subscribe
 from seriatim.engine import RiskScope, SetKillSwitch, SetLimits
-from seriatim.venue.supervisor.venue import SupervisedVenue
 from tests.recorder.subscriber_help import take
-from tests.services.copies import Copy, counters
-from tests.waiting import TIMEOUT_S, wait_for
+from tests.services.copies import Copy, counters, service_venue
+from tests.waiting import wait_for
 
 pytestmark = pytest.mark.system
 
 
 def test_limited_messages_are_reported_and_follow_once_the_limit_ends_also_after_a_restart(tmp_path: Path):
-    with SupervisedVenue(tmp_path) as venue:
-        venue.add_driver()
-        venue.add_node()
-        venue.add_recorders()
+    with service_venue(tmp_path) as venue:
         copy = Copy(venue, "Tally")
         venue.start()
-        config = ClientConfig(aeron_dir=venue.aeron_dir, timeout_s=TIMEOUT_S)
+        config = venue.client_config()
         with Client(config) as client, subscribe("out", config=config) as subscription:
             client.publish("in", b"")
             session = take(subscription, 1)[0].session

@@ -16,12 +16,11 @@ from threading import Event
 import pytest
 
 from seriatim import Client, follow
-from seriatim.cluster.admin.init import CLUSTER_FILE, init_cluster
-from seriatim.cluster.clients import venue_config
+from seriatim.cluster.admin.init import init_cluster
 from seriatim.venue.supervisor.cluster import SupervisedCluster
 from seriatim.venue.supervisor.process import SupervisedProcess
-from seriatim.venue.supervisor.venue import SupervisedVenue
-from tests.services.copies import Copy, counters
+from tests.services.copies import Copy, counters, service_venue
+from tests.venue import Venue
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = [pytest.mark.system, pytest.mark.serial, pytest.mark.timeout(900)]
@@ -38,11 +37,8 @@ OUTPUT_FOR = {b"in": ("Front", b"ask"), b"ask": ("Back", b"reply"), b"reply": ("
 class Drill:
     """Three members. Of each service, one copy reads a member's event log, and the other any recorder."""
 
-    def __init__(self, venue: SupervisedVenue) -> None:
-        init_cluster(venue.folder, 3, with_recorders=True)
-        venue.add_driver()
-        self.venue, self.cluster = venue, venue.add_cluster(SupervisedCluster(venue.folder / CLUSTER_FILE))
-        venue.add_recorders()
+    def __init__(self, venue: Venue) -> None:
+        self.venue, self.cluster = venue, venue.cluster
         options = f"--cluster={self.cluster.file}", "--snapshot-interval=1"
         self.pairs = [
             [Copy(venue, name, *options), Copy(venue, name, *options, f"--log={member.event_log}")]
@@ -51,7 +47,7 @@ class Drill:
         self.sent, self.stopped = 0, Event()
 
     def publish(self) -> None:
-        with Client(venue_config(**self.cluster.connection(self.venue.aeron_dir), timeout_s=TIMEOUT_S)) as client:
+        with Client(self.venue.client_config()) as client:
             while not self.stopped.wait(BATCH_INTERVAL_S):
                 client.publish_many("in", [b"<in %d 0>" % number for number in range(self.sent, self.sent + BATCH)])
                 self.sent += BATCH
@@ -132,7 +128,8 @@ def test_no_output_is_lost_or_repeated_through_fifty_kills_and_hangs(tmp_path: P
     """A takeover's time is that from the fault until the first later input has passed through both services."""
     rng, faults = random.Random(1), [fault for fault, count in FAULTS.items() for _ in range(count)]
     rng.shuffle(faults)
-    with ThreadPoolExecutor(1) as pool, SupervisedVenue(tmp_path) as venue:
+    cluster = SupervisedCluster(init_cluster(tmp_path, 3, with_recorders=True))  # with the default timeouts
+    with ThreadPoolExecutor(1) as pool, service_venue(tmp_path, cluster=cluster) as venue:
         drill = Drill(venue)
         venue.start()
         load = pool.submit(drill.publish)

@@ -9,15 +9,13 @@ from pathlib import Path
 import pytest
 
 from seriatim import Client, ClientConfig
-from seriatim._common.ports import free_ports
 from seriatim.journal.storage.bounds import journal_start
 from seriatim.recorder.event_log.layout import segments
-from seriatim.venue.supervisor.driver import fresh_aeron_dir
 from seriatim.venue.supervisor.process import SupervisedProcess
 from tests.cluster.hosts import Host, Hosts
 from tests.command_line import output_of
 from tests.services.copies import HOSTED, Requests, counters
-from tests.tools.up_process import up
+from tests.venue import Up
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = [pytest.mark.system, pytest.mark.serial, pytest.mark.timeout(600)]
@@ -101,7 +99,7 @@ def test_two_deployments_three_new_hosts_and_a_restore_keep_the_total(tmp_path: 
     output_of("journal", "restore", tmp_path / "backup", elsewhere / "journal")
     assert journal_start(elsewhere / "journal") > 1
     install(elsewhere, 3)
-    with up(elsewhere, Path(aeron_dir := fresh_aeron_dir()), free_ports(4)):
-        config = ClientConfig(aeron_dir=aeron_dir, timeout_s=TIMEOUT_S)
+    with Up(elsewhere) as restored:
+        config = restored.client_config()
         with Client(config) as client:
             assert client.request("add", b"1").payload == b"3 %d" % (requests.total + 3)

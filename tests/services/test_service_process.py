@@ -5,6 +5,7 @@ import resource
 import shutil
 import time
 from collections.abc import Iterator
+from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -18,55 +19,54 @@ from seriatim.services._journal_check.comparison import compare_outputs
 from seriatim.services._protocol.machine import ServiceMachine
 from seriatim.venue.supervisor.node import SupervisedNode
 from seriatim.venue.supervisor.services import SMALL_LOG
-from seriatim.venue.supervisor.venue import Stage, SupervisedVenue
+from seriatim.venue.supervisor.venue import Stage
 from tests.command_line import output_of, run_process
 from tests.idling import idling
-from tests.services.copies import HOSTED, Copy, counters
+from tests.services.copies import HOSTED, Copy, counters, service_venue
 from tests.services.hosted import Tally
+from tests.venue import Venue
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = pytest.mark.system
 both_sources = pytest.mark.parametrize("is_local", [False, True], ids=["recorder", "log"])
 
+KEEP_LITTLE = "--keep=0.001"
+TRUNCATING = *SMALL_LOG, "--segment-mib=1", KEEP_LITTLE
+
 
 @pytest.fixture
-def venue(tmp_path: Path) -> Iterator[SupervisedVenue]:
-    with SupervisedVenue(tmp_path) as venue:
-        venue.add_driver()
-        venue.add_node("--segment-mib=2", "--keep=0.001")
-        venue.add_recorders(*SMALL_LOG, "--segment-mib=1", "--keep=0.001")
-        venue.start()
+def venue(tmp_path: Path) -> Iterator[Venue]:
+    with service_venue(tmp_path, node=[KEEP_LITTLE], recorder=TRUNCATING) as venue:
         yield venue
-        print(venue.log_tails())
 
 
-def started(venue: SupervisedVenue, *options: str, is_local: bool = False) -> Copy:
+def started(venue: Venue, *options: str, is_local: bool = False) -> Copy:
     copy = Copy(venue, "Tally", *options, *[f"--log={venue.log}"] * is_local)
     copy.start()
     return copy
 
 
-def publish(venue: SupervisedVenue, topic: str = "in", payload: bytes = b"", count: int = 1) -> int:
+def publish(venue: Venue, topic: str = "in", payload: bytes = b"", count: int = 1) -> int:
     with Client(ClientConfig(aeron_dir=venue.aeron_dir, timeout_s=TIMEOUT_S)) as client:
         return client.publish_many(topic, [payload or os.urandom(8_000) for _ in range(count)])
 
 
-def tally(venue: SupervisedVenue) -> int:
+def tally(venue: Venue) -> int:
     """Publish an input, and return the next output."""
     with subscribe("out", start=publish(venue), log=venue.log) as outputs:
         return int(outputs.receive(TIMEOUT_S).payload)
 
 
-def snapshots(venue: SupervisedVenue) -> list[Path]:
+def snapshots(venue: Venue) -> list[Path]:
     return sorted(venue.folder.glob("snapshots/Tally/*"))
 
 
-def compare(venue: SupervisedVenue, service_class: str):
+def compare(venue: Venue, service_class: str):
     options = "--name=Tally", "--against", venue.journal, "--snapshots", venue.folder / "snapshots"
     return run_process("service", f"{HOSTED}:{service_class}", *options)
 
 
-def test_a_copy_idles_stops_with_a_snapshot_and_continues_from_it(venue: SupervisedVenue):
+def test_a_copy_idles_stops_with_a_snapshot_and_continues_from_it(venue: Venue):
     copy = started(venue)
     assert tally(venue) == 1
     [usage] = idling([copy.process.pid], lambda: time.sleep(3))
@@ -79,7 +79,7 @@ def test_a_copy_idles_stops_with_a_snapshot_and_continues_from_it(venue: Supervi
 
 
 @both_sources
-def test_a_copy_outlasts_and_reports_outages(venue: SupervisedVenue, is_local: bool):
+def test_a_copy_outlasts_and_reports_outages(venue: Venue, is_local: bool):
     copy = started(venue, is_local=is_local)
     for count, names in enumerate((["recorder"], ["node"], ["driver", "node", "recorder"]), 1):
         copy.log.clear()
@@ -92,9 +92,7 @@ def test_a_copy_outlasts_and_reports_outages(venue: SupervisedVenue, is_local: b
 
 @both_sources
 def test_a_copy_waits_for_its_venue_and_can_be_stopped_meanwhile(tmp_path: Path, is_local: bool):
-    with SupervisedVenue(tmp_path) as venue:
-        venue.add_node()
-        venue.add_recorders()
+    with closing(Venue(tmp_path, recorder=())) as venue:  # not started yet
         copies = [Copy(venue, "Tally", *[f"--log={venue.log}"] * is_local) for _ in range(2)]
         for copy in copies:
             copy.spawn()
@@ -105,7 +103,7 @@ def test_a_copy_waits_for_its_venue_and_can_be_stopped_meanwhile(tmp_path: Path,
         copies[1].await_log("service continues")
 
 
-def test_a_hung_callback_is_reported_and_can_be_stopped(venue: SupervisedVenue):
+def test_a_hung_callback_is_reported_and_can_be_stopped(venue: Venue):
     copy = started(venue)
     copy.hang_file.touch()
     publish(venue)
@@ -115,7 +113,7 @@ def test_a_hung_callback_is_reported_and_can_be_stopped(venue: SupervisedVenue):
     assert not snapshots(venue)
 
 
-def test_a_failure_shows_the_users_traceback_and_names_the_input(venue: SupervisedVenue):
+def test_a_failure_shows_the_users_traceback_and_names_the_input(venue: Venue):
     seq, copy = publish(venue, payload=b"seven"), Copy(venue, "Fragile")
     with pytest.raises(NodeFailed, match=f"ValueError.* on 'in' at seq {seq}"):
         copy.start()
@@ -123,7 +121,7 @@ def test_a_failure_shows_the_users_traceback_and_names_the_input(venue: Supervis
     assert "_machine.py" not in copy.text
 
 
-def test_a_wrong_version_is_found_and_leaves_the_snapshots_alone(venue: SupervisedVenue):
+def test_a_wrong_version_is_found_and_leaves_the_snapshots_alone(venue: Venue):
     copy = started(venue)
     assert (tally(venue), copy.exit_code()) == (1, 0)
     copy.start()
@@ -138,7 +136,7 @@ def test_a_wrong_version_is_found_and_leaves_the_snapshots_alone(venue: Supervis
     assert tally(venue) == 102
 
 
-def test_a_version_that_changed_its_outputs_is_compared_from_a_snapshot(venue: SupervisedVenue):
+def test_a_version_that_changed_its_outputs_is_compared_from_a_snapshot(venue: Venue):
     copy = started(venue)
     assert (tally(venue), copy.exit_code()) == (1, 0)
     options = "--against", venue.journal, "--from-snapshot", *snapshots(venue)
@@ -149,7 +147,7 @@ def test_a_version_that_changed_its_outputs_is_compared_from_a_snapshot(venue: S
     assert "belongs to the service Tally" in run_process("service", f"{HOSTED}:Doubled", *options).stderr
 
 
-def test_outputs_in_flight_are_no_differences(venue: SupervisedVenue):
+def test_outputs_in_flight_are_no_differences(venue: Venue):
     class Releasing(Tally):
         def on_message(self, message: SequencedMessage) -> None:
             copy.hang_file.unlink()
@@ -162,7 +160,7 @@ def test_outputs_in_flight_are_no_differences(venue: SupervisedVenue):
     assert list(compare_outputs(ServiceMachine(Releasing(), "Tally"), venue.journal, b"")) == []
 
 
-def test_a_failing_disk_does_not_stop_the_service(venue: SupervisedVenue):
+def test_a_failing_disk_does_not_stop_the_service(venue: Venue):
     copy = started(venue, "--snapshot-interval=0.1")
     limits = resource.prlimit(copy.process.pid, resource.RLIMIT_FSIZE, (100, resource.RLIM_INFINITY))
     assert tally(venue) == 1
@@ -174,7 +172,7 @@ def test_a_failing_disk_does_not_stop_the_service(venue: SupervisedVenue):
 
 
 @both_sources
-def test_after_a_restore_a_running_copy_returns_to_an_older_snapshot(venue: SupervisedVenue, is_local: bool):
+def test_after_a_restore_a_running_copy_returns_to_an_older_snapshot(venue: Venue, is_local: bool):
     copy = started(venue, is_local=is_local)
     assert (tally(venue), copy.exit_code()) == (1, 0)
     output_of("journal", "backup", venue.journal, venue.folder / "backup")
@@ -190,7 +188,7 @@ def test_after_a_restore_a_running_copy_returns_to_an_older_snapshot(venue: Supe
     assert tally(venue) == 2
 
 
-def test_the_snapshot_of_another_venue_is_skipped(venue: SupervisedVenue):
+def test_the_snapshot_of_another_venue_is_skipped(venue: Venue):
     copy = started(venue)
     assert (tally(venue), copy.exit_code()) == (1, 0)
     venue.stop()
@@ -201,7 +199,7 @@ def test_the_snapshot_of_another_venue_is_skipped(venue: SupervisedVenue):
     assert tally(venue) == 1
 
 
-def test_the_event_log_of_another_venue_is_refused(venue: SupervisedVenue):
+def test_the_event_log_of_another_venue_is_refused(venue: Venue):
     publish(venue, payload=b"x", count=1_000)
     with SupervisedNode() as other:
         (copy := Copy(venue, "Tally", f"--log={venue.log}", f"--aeron-dir={other.aeron_dir}")).spawn()
@@ -209,7 +207,7 @@ def test_the_event_log_of_another_venue_is_refused(venue: SupervisedVenue):
             wait_for(lambda: publish(venue, payload=b"x") and copy.wait_ready(0.2))
 
 
-def test_a_stopped_service_holds_history_and_a_new_host_needs_none_before_its_state(venue: SupervisedVenue):
+def test_a_stopped_service_holds_history_and_a_new_host_needs_none_before_its_state(venue: Venue):
     def fill() -> list[str]:
         publish(venue, "filler", count=100)
         time.sleep(0.3)
@@ -229,11 +227,7 @@ def test_a_stopped_service_holds_history_and_a_new_host_needs_none_before_its_st
 
 
 def test_before_logic_version_9_a_copy_claims_its_log_and_a_copied_snapshot_replaces_it(tmp_path: Path):
-    with SupervisedVenue(tmp_path) as venue:
-        venue.add_driver()
-        venue.add_node("--segment-mib=2", "--keep=0.001", "--logic-version=8")
-        venue.add_recorders(*SMALL_LOG, "--segment-mib=1", "--keep=0.001")
-        venue.start()
+    with service_venue(tmp_path, node=[KEEP_LITTLE, "--logic-version=8"], recorder=TRUNCATING) as venue:
         copy = started(venue, "--snapshot-interval=0.1", is_local=True)
         assert tally(venue) == 1
         assert list(venue.log.glob("service-Tally-*.claim"))

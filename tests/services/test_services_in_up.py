@@ -7,20 +7,17 @@ from pathlib import Path
 
 import pytest
 
-from seriatim import ClientConfig, subscribe
-from seriatim._common.ports import free_ports
+from seriatim import subscribe
 from seriatim.client import fetch_instruments
-from seriatim.cluster.clients import venue_config
 from seriatim.errors import ConfigError
 from seriatim.tools.commands.metrics import CounterCollector
 from seriatim.tools.options.venue_file import command_named
 from seriatim.venue.file import read_venue_file
-from seriatim.venue.supervisor.driver import fresh_aeron_dir
 from tests.cluster.hosts import Hosts
 from tests.command_line import run_process
 from tests.services.copies import HOSTED, counters
 from tests.services.venue_files import TALLY, tally, write_venue
-from tests.tools.up_process import up
+from tests.venue import Up
 from tests.waiting import TIMEOUT_S, wait_for
 
 ALERTS = Path(__file__).parents[2] / "deploy/prometheus/alerts.yml"
@@ -49,14 +46,14 @@ def test_a_mistake_in_a_table_is_refused(tmp_path: Path, text: str, cause: str):
 
 @pytest.mark.system
 def test_a_plain_bus_runs_services_and_restarts_a_failing_one_ever_more_slowly(tmp_path: Path):
-    fragile, aeron_dir = '[service.fragile]\nclass = "hosted:Fragile"\n', fresh_aeron_dir()
+    fragile = '[service.fragile]\nclass = "hosted:Fragile"\n'
     write_venue(tmp_path, f"{fragile}{TALLY}replicas = 2\n{AS_ALICE}")
 
     def supervisor(name: str) -> int | None:
         return counters(aeron_dir, f"service {name}", "supervisor").get("service fragile 1")
 
-    with up(tmp_path, Path(aeron_dir), free_ports(4)) as (process, _):
-        config = ClientConfig(aeron_dir=aeron_dir, key_file=tmp_path / "operator.key", timeout_s=TIMEOUT_S)
+    with Up(tmp_path) as venue:
+        config, aeron_dir = venue.client_config(), venue.aeron_dir
         assert not list(fetch_instruments(config))
         assert tally(config) == ("alice", 1)
         wait_for(lambda: supervisor("restarts") == 2)
@@ -67,7 +64,7 @@ def test_a_plain_bus_runs_services_and_restarts_a_failing_one_ever_more_slowly(t
         assert set(re.findall(r"seriatim\w*_service_\w+", ALERTS.read_text())) <= exported
         (tmp_path / "hosted.py").write_text(HOSTED.read_text().replace("% int(", "% len(b'' + "))
         (tmp_path / "venue.toml").write_text(fragile + TALLY + AS_ALICE)
-        process.send_signal(signal.SIGHUP)
+        venue.process.send_signal(signal.SIGHUP)
         wait_for(lambda: supervisor("failed") == 0 and len(counters(aeron_dir, "seq")) == 2)
         assert tally(config) == ("alice", 2)
     assert list(tmp_path.glob("service-snapshots/tally/*.snapshot"))
@@ -76,8 +73,8 @@ def test_a_plain_bus_runs_services_and_restarts_a_failing_one_ever_more_slowly(t
 @pytest.mark.system
 def test_a_copy_with_the_wrong_user_repeats_no_output(tmp_path: Path):
     write_venue(tmp_path, TALLY + AS_ALICE)
-    with up(tmp_path, Path(aeron_dir := fresh_aeron_dir()), free_ports(4)):
-        config = ClientConfig(aeron_dir=aeron_dir, key_file=(key := tmp_path / "operator.key"), timeout_s=TIMEOUT_S)
+    with Up(tmp_path) as venue:
+        config, aeron_dir, key = venue.client_config(), venue.aeron_dir, tmp_path / "operator.key"
         options = "--name=tally", f"--aeron-dir={aeron_dir}", f"--key-file={key}", f"--snapshots={tmp_path / 'other'}"
         for count in (1, 2):
             assert tally(config) == ("alice", count)
@@ -89,10 +86,9 @@ def test_a_copy_with_the_wrong_user_repeats_no_output(tmp_path: Path):
 @pytest.mark.system
 def test_a_local_cluster_runs_a_copy_beside_each_member(tmp_path: Path):
     write_venue(tmp_path, TALLY + AS_ALICE)
-    with up(tmp_path, Path(aeron_dir := fresh_aeron_dir()), free_ports(4), flags=("--nodes=3",)):
-        settings = {"aeron_dir": aeron_dir, "key_file": tmp_path / "operator.key", "timeout_s": TIMEOUT_S}
-        assert tally(venue_config(tmp_path / "cluster.toml", **settings)) == ("alice", 1)
-        wait_for(lambda: list(counters(aeron_dir, "outputs").values()) == [1, 1, 1])
+    with Up(tmp_path, "--nodes=3") as venue:
+        assert tally(venue.client_config()) == ("alice", 1)
+        wait_for(lambda: list(counters(venue.aeron_dir, "outputs").values()) == [1, 1, 1])
         wait_for(lambda: len(list(tmp_path.rglob("service-tally@alice.claim"))) == 2 * 3)
 
 

@@ -6,15 +6,13 @@ from pathlib import Path
 
 import pytest
 
-from seriatim import Client, ClientConfig, SequencedMessage, Service, subscribe
+from seriatim import Client, SequencedMessage, Service, subscribe
 from seriatim.services._protocol.intervals import Intervals
 from seriatim.services._protocol.machine import ServiceMachine
 from seriatim.services._protocol.runner import Phase, Runner
-from seriatim.venue.supervisor.venue import SupervisedVenue
 from tests.recorder.subscriber_help import take
-from tests.services.copies import Copy
+from tests.services.copies import Copy, service_venue
 from tests.services.scripted_log import ScriptedLog
-from tests.waiting import TIMEOUT_S
 
 TAKEOVER_NS = 300_000_000
 
@@ -48,13 +46,10 @@ def test_a_standby_takes_over_only_after_it_has_read_its_backlog(tmp_path: Path)
 
 @pytest.mark.system
 def test_outputs_do_not_wait_for_the_end_of_a_long_batch(tmp_path: Path):
-    with SupervisedVenue(tmp_path) as venue:
-        venue.add_driver()
-        venue.add_node()
-        venue.add_recorders()
+    with service_venue(tmp_path) as venue:
         Copy(venue, "Slow")
         venue.start()
-        config = ClientConfig(aeron_dir=venue.aeron_dir, timeout_s=TIMEOUT_S)
+        config = venue.client_config()
         with Client(config) as client, subscribe("out", config=config) as subscription:
             began_ns = time.time_ns()
             client.publish_many("in", [b""] * 2_000)

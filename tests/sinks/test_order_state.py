@@ -43,7 +43,7 @@ class Workload:
 
     def trade(self, steps: int) -> None:
         """Perform this many random actions."""
-        with self._deployment.node.client() as operator:
+        with self._deployment.operator() as operator:
             for _ in range(steps):
                 who, kind = self._random.choice(TRADERS), self._random.choice(KINDS)
                 if kind == "bust":

@@ -19,3 +19,10 @@ def is_alive(pid: int) -> bool:
 def driver_folders(pid: int) -> list[str]:
     """Directories of the media drivers that the process has started."""
     return [path.name for path in Path("/dev/shm").glob(f"seriatim-{pid}-*")]
+
+
+def subcommands(pid: int) -> dict[str, int]:
+    """PIDs of a process's children, by `seriatim` subcommand."""
+    pids = Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
+    command_lines = {child: Path(f"/proc/{child}/cmdline").read_text().split("\0") for child in pids}
+    return {line[line.index("seriatim") + 1]: int(child) for child, line in command_lines.items() if "seriatim" in line}

@@ -2,19 +2,18 @@
 
 import os
 import socket
-import subprocess
 import time
 from collections.abc import Iterator
-from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
 
 from seriatim.cluster.doctor import machine
 from seriatim.tools.network.namespaces import Network
-from tests.command_line import SERIATIM, error_of, run_process
+from tests.command_line import error_of, run_process
 from tests.doctor_runs import doctor, problems, select
 from tests.gateways.networks import VENUE_HOST, machines
+from tests.venue import Up
 
 
 @pytest.fixture
@@ -40,15 +39,11 @@ def test_a_single_node_is_checked_before_its_start_and_while_it_runs(tmp_path: P
         assert [each["detail"].split(" (")[0] for each in taken] == ["UDP 127.0.0.1:9301", "TCP 127.0.0.1:7000"]
         assert "-> stop the program that has it" in run_process("doctor", cwd=folder).stdout
     assert os.listdir(folder) == ["venue.toml"]
-    up = *SERIATIM, "up", folder, "--aeron-dir", tmp_path / "aeron", "--json"
-    with subprocess.Popen(up, stdout=subprocess.PIPE) as venue, ExitStack() as stack:
-        stack.callback(venue.terminate)
-        assert venue.stdout is not None
-        assert venue.stdout.readline()
+    with Up(folder, host=None) as venue:
         findings = doctor((), folder)
     assert [(each["check"], each["result"]) for each in problems(findings)] == [("packet size", "unchecked")]
     assert [each["detail"].split()[-1] for each in select(findings, check="port")] == 5 * ["responds"]
-    assert str(tmp_path / "aeron") in select(findings, check="shared memory")[0]["detail"]
+    assert venue.aeron_dir in select(findings, check="shared memory")[0]["detail"]
 
 
 @pytest.mark.system

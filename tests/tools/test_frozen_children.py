@@ -8,7 +8,6 @@ import subprocess
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
@@ -17,12 +16,11 @@ import pytest
 from seriatim import ClientConfig
 from seriatim._common.ports import free_ports
 from seriatim.venue.runtime.heartbeat import DRIVER, DRIVER_COMM, MAIN, PARKS_S
-from seriatim.venue.supervisor.driver import fresh_aeron_dir
 from seriatim.venue.supervisor.thread_states import thread_state
-from tests.cluster.hosts import Hosts, kill_tree, request, trade
-from tests.command_line import SERIATIM
+from tests.cluster.hosts import Hosts, request, trade
 from tests.services.venue_files import TALLY, tally, write_venue
 from tests.tidy.repository import text, written
+from tests.venue import Up
 from tests.waiting import TIMEOUT_S, wait_for
 
 LIMIT_S = 5
@@ -61,15 +59,12 @@ def site(tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPat
     monkeypatch.setenv("PYTHONPATH", str(folder), prepend=os.pathsep if "PYTHONPATH" in os.environ else None)
 
 
-@dataclass
-class Up:
-    """A running `seriatim up --json`."""
+class Watched:
+    """The children and the log of a running `seriatim up`."""
 
-    pid: int
-    log: Path
-    port: int
-    key: str
-    aeron_dir: str
+    def __init__(self, venue: Up, key: str) -> None:
+        self.pid, self.log, self.aeron_dir = venue.process.pid, venue.log, venue.aeron_dir
+        self.port, self.key = venue.ports["http"], key
 
     def children(self) -> dict[int, str]:
         """The command line of each child."""
@@ -105,20 +100,15 @@ class Up:
 
 
 @contextmanager
-def up(folder: Path, log: Path, *options: str) -> Iterator[Up]:
-    ports, aeron_dir = free_ports(4), fresh_aeron_dir()
-    names = "http", "fix", "fix-market-data", "http-market-data"
-    addresses = [f"--{name}=127.0.0.1:{port}" for name, port in zip(names, ports, strict=True)]
-    command = [*SERIATIM, "up", str(folder), "--aeron-dir", aeron_dir, "--json", *addresses, *options]
-    with log.open("w") as file, subprocess.Popen(command, stdout=subprocess.PIPE, stderr=file) as process:
-        try:
-            yield Up(process.pid, log, ports[0], json.loads(process.stdout.readline())["key"], aeron_dir)
-            process.terminate()
-            assert (process.wait(TIMEOUT_S), process.stdout.read()) == (0, b"")
-        finally:
-            if process.poll() is None:
-                kill_tree(process.pid)
-            print(log.read_text()[-10_000:])
+def up(folder: Path, log: Path, *options: str) -> Iterator[Watched]:
+    try:
+        with Up(folder, *options, log=log) as venue:
+            yield Watched(venue, venue.locations["key"])
+            announcement = venue.output
+            venue.stop()
+            assert venue.output.splitlines() == announcement.splitlines()[:1]
+    finally:
+        print(log.read_text()[-10_000:])
 
 
 def block_thread(pid: int, name: str) -> None:
@@ -135,7 +125,7 @@ def block_thread(pid: int, name: str) -> None:
     assert ctypes.CDLL(None).tgkill(pid, wait_for(parked), signal.SIGUSR1) == 0
 
 
-def volume(venue: Up) -> Callable[[], str]:
+def volume(venue: Watched) -> Callable[[], str]:
     return lambda: (request(venue.port, "/instruments/OAK/statistics", venue.key)[1] or {}).get("volume")
 
 
@@ -191,7 +181,7 @@ def test_a_local_cluster_restarts_its_frozen_members(tmp_path: Path):
 def test_a_host_restarts_its_frozen_member(tmp_path: Path):
     with Hosts(tmp_path) as hosts:
         host = hosts.create()
-        venue = Up(host.process.pid, host.log, host.ports["http"], hosts.api_key, host.aeron_dir)
+        venue = Watched(host, hosts.api_key)
         trade(venue.port, venue.key)
         with venue.restarting({"member 1": "stopped"}):
             os.kill(venue.component("node"), signal.SIGSTOP)

@@ -1,8 +1,5 @@
 """How the options of `seriatim up` and `seriatim gateway` interact with the settings files."""
 
-import json
-import os
-import signal
 import subprocess
 from pathlib import Path
 
@@ -16,7 +13,7 @@ from seriatim.venue.plan import fix_options, http_options
 from seriatim.venue.settings_files import api_key
 from tests.command_line import SERIATIM
 from tests.gateways.http_venue import HttpClient
-from tests.waiting import TIMEOUT_S
+from tests.venue import Up
 
 
 @pytest.mark.system
@@ -28,20 +25,13 @@ def test_up_listens_on_the_addresses_in_the_settings_files(tmp_path: Path):
         f'listen = "127.0.0.1:{http}"\nmarket-listen = "127.0.0.1:{http_market}"\n{keys}'
     )
     (tmp_path / "fix.toml").write_text(f'listen = "127.0.0.1:{fix}"\nmarket-data = ["127.0.0.1:{fix_market}"]')
-    command = [*SERIATIM, "up", str(tmp_path), "--json", "--aeron-dir", f"/dev/shm/seriatim-up-files-{os.getpid()}"]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
-        try:
-            assert process.stdout is not None
-            addresses = json.loads(process.stdout.readline())
-            assert addresses["http"] == f"http://127.0.0.1:{http}, market data ws://127.0.0.1:{http_market}"
-            assert addresses["fix"] == f"127.0.0.1:{fix}, market data 127.0.0.1:{fix_market}"
-            assert HttpClient(http).request("GET", "/ready").status == 200
-            for port in (fix, fix_market):
-                with FixClient("127.0.0.1", port, sender="DESK", target="SERIATIM"):
-                    pass
-        finally:
-            process.send_signal(signal.SIGINT)
-            process.wait(TIMEOUT_S)
+    with Up(tmp_path, host=None) as venue:
+        assert venue.locations["http"] == f"http://127.0.0.1:{http}, market data ws://127.0.0.1:{http_market}"
+        assert venue.locations["fix"] == f"127.0.0.1:{fix}, market data 127.0.0.1:{fix_market}"
+        assert HttpClient(http).request("GET", "/ready").status == 200
+        for port in (fix, fix_market):
+            with FixClient("127.0.0.1", port, sender="DESK", target="SERIATIM"):
+                pass
 
 
 def test_an_option_of_up_overrides_a_file_with_a_warning(tmp_path: Path, capsys: pytest.CaptureFixture[str]):

@@ -11,8 +11,7 @@ from pathlib import Path
 import pytest
 from websockets.sync.client import connect
 
-from seriatim import Client, ClientConfig
-from seriatim._common.ports import free_ports
+from seriatim import Client
 from seriatim.auth.keys import write_key
 from seriatim.errors import ConfigError, NodeFailed
 from seriatim.gateways.fix.client import FixClient
@@ -30,7 +29,8 @@ from tests.command_line import SERIATIM
 from tests.gateways.deployment import self_signed
 from tests.gateways.http_venue import KEYS, HttpClient
 from tests.recorder.recorder_help import make_journal
-from tests.tools.up_process import children, up
+from tests.tools.processes import subcommands
+from tests.venue import Up
 from tests.waiting import wait_for
 
 pytestmark = pytest.mark.system
@@ -43,28 +43,28 @@ def stack_address(pid: int | str) -> str:
 
 @pytest.mark.smoke
 def test_a_venue_trades_survives_a_node_crash_and_leaves_nothing_running(tmp_path: Path):
-    folder, aeron_dir, ports = tmp_path / "venue", Path(f"/dev/shm/seriatim-up-{os.getpid()}"), free_ports(4)
+    folder = tmp_path / "venue"
     retention = "--keep", "20", "--keep-days", "30", "--archive", str(tmp_path / "my-archive")
     write_key(key_file := tmp_path / "alice.key")
     (users := tmp_path / "users.toml").write_text('[alice]\nkey-file = "alice.key"\nroles = ["trade"]\n')
-    with up(folder, aeron_dir, ports, flags=(*retention, "--users", str(users))) as (process, printed_info):
-        with Client(ClientConfig(aeron_dir=str(aeron_dir), user="alice", key_file=key_file, timeout_s=60)) as alice:
+    with Up(folder, *retention, "--users", str(users)) as venue:
+        with Client(venue.client_config("alice", key_file=key_file)) as alice:
             assert alice.session
-        KEYS["first"] = printed_info["key"]
-        web = HttpClient(ports[0])
+        KEYS["first"] = venue.locations["key"]
+        web = HttpClient(venue.ports["http"])
         assert web.order("buy", 3, "50.25", who="first").status == 201
-        with FixClient("127.0.0.1", ports[1], sender="DESK", target="SERIATIM") as client:
+        with FixClient("127.0.0.1", venue.ports["fix"], sender="DESK", target="SERIATIM") as client:
             client.send("D", {11: "1", 55: "OAK", 54: 2, 38: 1, 40: 2, 44: "50.25", 60: "20261224-10:00:00"})
             assert [client.receive()[39] for _ in range(2)] == ["0", "2"]
-        second = [*SERIATIM, "up", str(tmp_path / "second"), "--aeron-dir", str(aeron_dir)]
+        second = [*SERIATIM, "up", str(tmp_path / "second"), "--aeron-dir", venue.aeron_dir]
         refused = subprocess.run(second, capture_output=True, text=True, check=False)
         assert refused.returncode == 1
         assert "A second venue needs its own DIRECTORY" in refused.stderr.replace("\n", " ")
         assert not (tmp_path / "second").exists()
-        started = children(process.pid)
+        started = subcommands(venue.process.pid)
         assert set(started) == {"driver", "node", "recorder", "gateway"}
-        assert printed_info["market data"] == str(folder / "journal-public")
-        assert {stack_address(pid) for pid in started.values()} == {stack_address(process.pid)}, "all are forks"
+        assert venue.locations["market data"] == str(folder / "journal-public")
+        assert {stack_address(pid) for pid in started.values()} == {stack_address(venue.process.pid)}, "all are forks"
         for writer in ("node", "recorder"):
             command_line = Path(f"/proc/{started[writer]}/cmdline").read_text()
             assert all(f"{option}=" in command_line for option in retention[::2])
@@ -74,19 +74,19 @@ def test_a_venue_trades_survives_a_node_crash_and_leaves_nothing_running(tmp_pat
         while web.order("sell", 1, "50.25", who="first", headers=idempotent).status != 201:
             assert time.monotonic() < deadline
             time.sleep(0.2)
-    assert not aeron_dir.exists()
-    with up(folder, aeron_dir, ports) as (_, restarted_info):
-        assert restarted_info["key"] == printed_info["key"]
+    assert not Path(venue.aeron_dir).exists()
+    venue.options = ()
+    with venue:
+        assert venue.locations["key"] == KEYS["first"]
         assert web.request("GET", "/orders", who="first").body[0]["filled"] == "2"
 
 
 @pytest.mark.timeout(400)
 def test_a_cluster_trades_restarts_its_killed_leader_and_continues_in_the_next_run(tmp_path: Path):
-    folder, aeron_dir, ports = tmp_path / "venue", Path(f"/dev/shm/seriatim-up-cluster-{os.getpid()}"), free_ports(4)
-    with up(folder, aeron_dir, ports, flags=("--nodes", "3")) as (process, printed_info):
-        KEYS["first"] = printed_info["key"]
-        assert {"member 3", "recorder 3", "market data 3", "fix"} <= printed_info.keys()
-        web, cluster = HttpClient(ports[0]), SupervisedCluster(folder / "cluster.toml")
+    with Up(folder := tmp_path / "venue", "--nodes", "3") as venue:
+        KEYS["first"] = venue.locations["key"]
+        assert {"member 3", "recorder 3", "market data 3", "fix"} <= venue.locations.keys()
+        web, cluster = HttpClient(venue.ports["http"]), SupervisedCluster(folder / "cluster.toml")
         activity = LeaderActivity(cluster)
 
         def order(side: str, quantity: int) -> None:
@@ -95,10 +95,10 @@ def test_a_cluster_trades_restarts_its_killed_leader_and_continues_in_the_next_r
 
         order("buy", 3)
         leader = wait_for(lambda: (member := activity.sample()["member"])["role"] == "leader" and member)
-        pids = Path(f"/proc/{process.pid}/task/{process.pid}/children").read_text().split()
+        pids = Path(f"/proc/{venue.process.pid}/task/{venue.process.pid}/children").read_text().split()
         [pid] = [pid for pid in pids if f"--member\0{leader['id']}\0" in Path(f"/proc/{pid}/cmdline").read_text()]
         [peer_service] = Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
-        assert (len(pids), stack_address(peer_service)) == (9, stack_address(process.pid))
+        assert (len(pids), stack_address(peer_service)) == (9, stack_address(venue.process.pid))
         os.kill(int(pid), signal.SIGKILL)
         order("sell", 1)
         wait_for(lambda: web.request("GET", "/instruments/OAK/statistics", who="first").body.get("volume") == "1")
@@ -107,7 +107,8 @@ def test_a_cluster_trades_restarts_its_killed_leader_and_continues_in_the_next_r
     assert not any(Path(member.aeron_dir).exists() for member in cluster.members)
     with pytest.raises(ConfigError, match="was created with --nodes 3"):
         open_cluster(folder, 1)
-    with up(folder, aeron_dir, ports):
+    venue.options = ()
+    with venue:
         orders = wait_for(lambda: (response := web.request("GET", "/orders", who="first")).status == 200 and response)
         assert orders.body[0]["filled"] == "1"
 
@@ -122,14 +123,13 @@ def test_a_cluster_is_refused_for_a_single_nodes_directory_or_gateway_settings(t
 
 
 def test_ctrl_c_ends_a_venue_whose_node_does_not_come_back(tmp_path: Path):
-    folder, ports = tmp_path / "venue", free_ports(4)
-    with up(folder, Path(f"/dev/shm/seriatim-up-end-{os.getpid()}"), ports) as (process, printed_info):
-        KEYS["first"] = printed_info["key"]
+    with Up(folder := tmp_path / "venue") as venue:
+        KEYS["first"] = venue.locations["key"]
         (folder / "journal" / "meta.lmdb").rename(folder / "meta.lmdb")
-        os.kill(children(process.pid)["node"], signal.SIGKILL)
-        wait_for(lambda: HttpClient(ports[0]).order("buy", 1, "50.25", who="first").status == 503)
-        process.send_signal(signal.SIGINT)
-        assert process.wait(STOP_TIMEOUT_S - 5) == 0
+        os.kill(subcommands(venue.process.pid)["node"], signal.SIGKILL)
+        wait_for(lambda: HttpClient(venue.ports["http"]).order("buy", 1, "50.25", who="first").status == 503)
+        venue.process.send_signal(signal.SIGINT)
+        assert venue.process.wait(STOP_TIMEOUT_S - 5) == 0
 
 
 def test_a_slow_restart_does_not_delay_other_components(tmp_path: Path):
@@ -161,12 +161,11 @@ def test_the_printed_addresses_work_with_tls(tmp_path: Path):
     with (tmp_path / "http.toml").open("a") as settings:
         settings.write('[tls]\ncertificate = "venue.pem"\nkey = "venue.key"\n')
     tls_context = ssl.create_default_context(cafile=tmp_path / "venue.pem")
-    ports = free_ports(4)
-    with up(tmp_path, Path(f"/dev/shm/seriatim-up-tls-{os.getpid()}"), ports, "localhost") as (_, printed_info):
-        page, market = printed_info["http"].split(", market data ")
-        assert page == f"https://localhost:{ports[0]}"
-        KEYS["first"] = printed_info["key"]
-        response = HttpClient(ports[0], "localhost", tls_context).request("GET", "/market", who="first")
+    with Up(tmp_path, host="localhost") as venue:
+        page, market = venue.locations["http"].split(", market data ")
+        assert page == f"https://localhost:{venue.ports['http']}"
+        KEYS["first"] = venue.locations["key"]
+        response = HttpClient(venue.ports["http"], "localhost", tls_context).request("GET", "/market", who="first")
         assert response.body == {"stream": f"{market}/"}
         with connect(market, ssl=tls_context, proxy=None) as client:
             client.ping().wait(30)

@@ -1,7 +1,6 @@
 """The venue file: its reader, and reloads in a running venue."""
 
 import json
-import os
 import re
 import signal
 from datetime import date, time
@@ -11,8 +10,7 @@ from pathlib import Path
 import pytest
 from structlog.testing import capture_logs
 
-from seriatim import Client, ClientConfig, administer
-from seriatim._common.ports import free_ports
+from seriatim import Client, administer
 from seriatim._transport.control import local_processes
 from seriatim.auth.keys import write_key
 from seriatim.client import fetch_instruments
@@ -27,7 +25,7 @@ from seriatim.venue.settings_files import SettingsFiles, create_keys, settings_f
 from tests.command_line import output_of
 from tests.gateways.http_venue import KEYS, HttpClient
 from tests.root.page_reader import blocks, pages
-from tests.tools.up_process import up
+from tests.venue import Up
 from tests.waiting import wait_for
 
 EXAMPLE = next(blocks(pages()["operations/venue-file"].read_text())).text
@@ -147,7 +145,7 @@ def test_a_misspelt_user_is_reported(folder: Path):
 @pytest.mark.timeout(600)
 def test_a_running_venue_applies_routine_changes_and_refuses_a_bad_file_as_a_whole(folder: Path):
     pytest.importorskip("pyarrow")
-    file, aeron_dir, ports = folder / "venue.toml", f"/dev/shm/seriatim-up-file-{os.getpid()}", free_ports(4)
+    file = folder / "venue.toml"
     file.write_text(text := EXAMPLE.replace("[http]", '[user.bob]\nkey-file = "bob.key"\nroles = ["trade"]\n[http]'))
     for name in ("bob", "carol"):
         write_key(folder / f"{name}.key")
@@ -155,20 +153,19 @@ def test_a_running_venue_applies_routine_changes_and_refuses_a_bad_file_as_a_who
     changed = text.replace("bob", "carol").replace("0.01", "0.05").replace('"continuous"', '"closed"')
     changed += f'[http.key.added]\nhash = "{hash_of(KEYS["added"])}"\n[fix.client.NEW]\n[sink.parquet]\nto = "out"\n'
 
-    def config(user: str) -> ClientConfig:
-        return ClientConfig(aeron_dir=aeron_dir, user=user, key_file=folder / f"{user}.key", timeout_s=BOUND_S)
-
     def order_status(client: FixClient, symbol: str, cl_ord_id: str) -> str:
         client.send("D", {11: cl_ord_id, 55: symbol, 54: 2, 38: 1, 40: 2, 44: "50.5", 60: "20261224-10:00:00"})
         return client.receive(BOUND_S)[39]
 
     with (
-        up(folder, Path(aeron_dir), ports) as (process, printed),
-        FixClient("127.0.0.1", ports[1], sender="DESK", target="SERIATIM", timeout_s=BOUND_S, heartbeat_s=600) as desk,
-        Client(config("bob")) as bob,
+        Up(folder) as venue,
+        FixClient(
+            "127.0.0.1", venue.ports["fix"], sender="DESK", target="SERIATIM", timeout_s=BOUND_S, heartbeat_s=600
+        ) as desk,
+        Client(venue.client_config("bob")) as bob,
     ):
-        KEYS["first"], web = printed["key"], HttpClient(ports[0])
-        [control] = [each for each in local_processes() if each.pid == process.pid]
+        KEYS["first"], web = venue.locations["key"], HttpClient(venue.ports["http"])
+        [control] = [each for each in local_processes() if each.pid == venue.process.pid]
         for old, new, cause in (("8080", "8081", "listen needs a restart"), ("= 16", "= 32", r"\[node\] needs a")):
             file.write_text(changed.replace(old, new))
             with pytest.raises(ConfigError, match=cause):
@@ -181,18 +178,18 @@ def test_a_running_venue_applies_routine_changes_and_refuses_a_bad_file_as_a_who
         with pytest.raises(ConfigError, match=r"\[fix\]: without any"):
             control.request("reload", BOUND_S)
         assert web.request("GET", "/orders", who="added").status == 401
-        assert fetch_instruments(config("bob"))["OAK"].id == 1
+        assert fetch_instruments(venue.client_config("bob"))["OAK"].id == 1
 
         file.write_text(changed)
         (folder / "http.key").unlink()
-        process.send_signal(signal.SIGHUP)
+        venue.process.send_signal(signal.SIGHUP)
         wait_for((folder / "out").exists)  # sinks start last
         assert [web.request("GET", "/orders", who=who).status for who in ("first", "added")] == [401, 200]
         amended = Instrument(3, "OAK", Decimal("0.05"), Decimal(1))
-        wait_for(lambda: fetch_instruments(config("carol"))["OAK"] == amended)
+        wait_for(lambda: fetch_instruments(venue.client_config("carol"))["OAK"] == amended)
         with pytest.raises(LogonRefused):
-            Client(config("bob")).connect()
-        with FixClient("127.0.0.1", ports[1], sender="NEW", target="SERIATIM", timeout_s=BOUND_S) as added:
+            Client(venue.client_config("bob")).connect()
+        with FixClient("127.0.0.1", venue.ports["fix"], sender="NEW", target="SERIATIM", timeout_s=BOUND_S) as added:
             assert order_status(added, "BTC/USD", "1") == order_status(desk, "BTC/USD", "1") == "0"
     shown = json.loads(output_of("admin", "show", folder / "journal", "--json"))
     [calendar] = shown["calendars"]

@@ -114,9 +114,9 @@ class Venue(SupervisedVenue):
         settings = defaults | settings
         return client_config(self.cluster.config, **settings) if self.cluster else ClientConfig(**settings)
 
-    def client(self, user: str = "", *, session: int = 0, **settings: Any) -> Client:
-        """A client with `client_config`, not connected yet."""
-        return Client(self.client_config(user, **settings), session=session)
+    def client(self, user: str = "", **options: Any) -> Client:
+        """A client with `client_config`, not connected yet. `options` are those of `Client`."""
+        return Client(self.client_config(user), **options)
 
     def launch_with(self, launcher: Sequence[str]) -> Self:
         """Prefix every command, for example to run the venue in a network namespace."""

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any, Self
 
 from seriatim._common.ports import free_ports
+from seriatim.client import Client
 from seriatim.cluster.clients import venue_config
 from seriatim.config import ClientConfig
 from seriatim.venue.supervisor.driver import fresh_aeron_dir
@@ -99,6 +100,10 @@ class Up:
         if "key" not in settings and (key_file := self.folder / f"{user or 'operator'}.key").exists():
             defaults["key_file"] = key_file
         return venue_config(self.cluster_file, **defaults | settings)
+
+    def client(self, user: str = "", **options: Any) -> Client:
+        """A client with `client_config`, not connected yet. `options` are those of `Client`."""
+        return Client(self.client_config(user), **options)
 
 
 def kill_tree(pid: int) -> None:

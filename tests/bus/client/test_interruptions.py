@@ -18,8 +18,8 @@ from seriatim.config import IPC, ClientConfig
 from seriatim.engine import COMMAND, CommandKind, EventArray, EventKind, NewOrder, OrdType, Side, TimeInForce
 from seriatim.errors import Disconnected, UsedAfterFork
 from seriatim.venue.supervisor.node import SupervisedNode
-from tests.bus.bus_help import instrument, send_all, small_node
-from tests.recorder.recorder_help import WatchedRecorder
+from tests.bus.bus_help import SMALL_SEGMENTS, instrument, send_all
+from tests.venue import Venue
 from tests.waiting import TIMEOUT_S
 
 pytestmark = pytest.mark.system
@@ -30,12 +30,9 @@ INSTRUMENTS = count(1)
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory: pytest.TempPathFactory, aeron_dir: str) -> Iterator[SupervisedNode]:
-    folder = tmp_path_factory.mktemp("interruptions")
-    with (
-        small_node(folder / "journal", aeron_dir, durability="relaxed") as node,
-        WatchedRecorder(node.journal, folder / "log", aeron_dir),
-    ):
-        yield node
+    parts = {"node": ("--durability", "relaxed"), "recorder": SMALL_SEGMENTS}
+    with Venue(tmp_path_factory.mktemp("interruptions"), aeron_dir=aeron_dir, listing=(), **parts) as venue:
+        yield venue.node
 
 
 @pytest.fixture

@@ -15,10 +15,10 @@ from seriatim.client._native_link import NativeLink
 from seriatim.errors import ConfigError, Disconnected
 from seriatim.marketdata import PublisherChannels, Receiver
 from seriatim.recorder.follow import follow
-from seriatim.venue.supervisor.services import SMALL_LOG, PublisherProcess
-from seriatim.venue.supervisor.venue import SupervisedVenue
-from tests.bus.bus_help import SMALL_SEGMENTS, external_driver, instrument, order
+from seriatim.venue.supervisor.services import SMALL_LOG
+from tests.bus.bus_help import external_driver, order
 from tests.recorder.recorder_help import take_until
+from tests.venue import Venue
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = pytest.mark.system
@@ -45,14 +45,10 @@ class Site:
             (folder / name).write_text(text)
             subprocess.run(["mount", "--bind", folder / name, f"/etc/{name}"], check=True)
         self.hosts = folder / "hosts"
-        venue = stack.enter_context(SupervisedVenue(folder / "venue"))
-        node = venue.add_node(*SMALL_SEGMENTS, "--ingress", INGRESS(VENUE))
-        venue.add_recorders(*SMALL_LOG, "--key-file", str(node.key_file), "--serve", RECORDER(VENUE))
-        options = "--channel", FEED(VENUE), "--requests", REQUESTS(VENUE)
-        venue.add("market data", PublisherProcess(node.journal, folder / "public", node.aeron_dir, *options))
-        venue.start()
-        venue.administer(instrument())
-        self.config = node.client_config(aeron_dir=stack.enter_context(external_driver()), timeout_s=TIMEOUT_S)
+        parts = {"node": ("--ingress", INGRESS(VENUE)), "recorder": (*SMALL_LOG, "--serve", RECORDER(VENUE))}
+        parts["publisher"] = "--channel", FEED(VENUE), "--requests", REQUESTS(VENUE)
+        venue = stack.enter_context(Venue(folder / "venue", **parts))
+        self.config = venue.client_config(aeron_dir=stack.enter_context(external_driver()))
 
     def client(self, *hosts: str) -> Client:
         return Client(replace(self.config, members=tuple(map(INGRESS, hosts)), recorders=tuple(map(RECORDER, hosts))))

@@ -11,19 +11,18 @@ from itertools import count
 import pytest
 
 from seriatim import AsyncClient, Client, ClientConfig
-from seriatim.auth.keys import write_key
 from seriatim.client._instruments import instruments
-from seriatim.engine import Engine, EventKind
+from seriatim.engine import EventKind
 from seriatim.marketdata import Receiver
 from seriatim.recorder.follow import Follower, follow
 from seriatim.tools.commands.keygen import write_tls_files
 from seriatim.tools.network.namespaces import Network
-from seriatim.venue.supervisor.node import SupervisedNode
-from seriatim.venue.supervisor.services import PublisherProcess, RecorderProcess
-from tests.bus.bus_help import SMALL_SEGMENTS, external_driver, instrument, order
+from seriatim.venue.supervisor.services import SMALL_LOG
+from tests.bus.bus_help import external_driver, order
 from tests.gateways.networks import DESK, DESK_HOST, VENUE, VENUE_HOST, machines
 from tests.marketdata.market_help import Listener, LossyBooks, PublishingVenue, lines_of
 from tests.recorder.recorder_help import take_until
+from tests.venue import Venue
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = [pytest.mark.system, pytest.mark.skipif(not shutil.which("nft"), reason="needs nftables")]
@@ -60,28 +59,22 @@ class Desk:
 @pytest.fixture(scope="module")
 def desk(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Desk]:
     folder = tmp_path_factory.mktemp("nat")
-    write_key(folder / "key")
-    tls, shared = write_tls_files(folder / "tls"), ("--key-file", str(folder / "key"), "--listen-beyond-loopback")
+    tls, remote = write_tls_files(folder / "tls"), "--listen-beyond-loopback"
+    parts = {
+        "node": (remote, *tls.server_options, "--ingress", INGRESS),
+        "recorder": (remote, *tls.server_options, *SMALL_LOG, "--serve", RECORDER),
+        "publisher": (remote, "--channel", FEED, "--requests", REQUESTS),
+    }
     with machines() as network, ExitStack() as stack:
         for host, rules in RULES.items():
             subprocess.run([*network.launcher(host), "nft", rules], check=True)
         with network.inside(VENUE_HOST):
-            options = *shared, *tls.server_options, *SMALL_SEGMENTS, "--ingress", INGRESS
-            node = stack.enter_context(SupervisedNode(folder / "journal", options=options))
-            options = *shared, *tls.server_options, "--serve", RECORDER
-            stack.enter_context(
-                RecorderProcess(node.journal, folder / "log", aeron_dir=node.aeron_dir, options=options)
-            )
-            options = *shared, "--channel", FEED, "--requests", REQUESTS
-            publisher = stack.enter_context(PublisherProcess(node.journal, folder / "public", node.aeron_dir, *options))
-        local = node.client_config(key_file=folder / "key", timeout_s=TIMEOUT_S)
-        client, engine = stack.enter_context(Client(local)), Engine()
-        client.call(instrument())
-        engine.execute_bytes(client.session, instrument().encode())
+            venue = stack.enter_context(Venue(folder, listing=(), **parts))
+        market = PublishingVenue(venue, stack.enter_context(venue.client()))
         with network.inside(DESK_HOST):
             aeron_dir = stack.enter_context(external_driver())
-        config = replace(local, ingress=INGRESS, recorder=RECORDER, aeron_dir=aeron_dir, tls_ca=tls.ca.read_bytes())
-        yield Desk(network, PublishingVenue(node, publisher, client, engine), config)
+        config = venue.client_config(ingress=INGRESS, recorder=RECORDER, aeron_dir=aeron_dir, tls_ca_file=tls.ca)
+        yield Desk(network, market, config)
 
 
 @pytest.fixture(autouse=True)

@@ -32,9 +32,7 @@ from seriatim.venue.settings_files import create_keys, settings_files
 from seriatim.venue.supervisor.cluster import SupervisedCluster
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.services import SMALL_LOG, GatewayProcess
-from seriatim.venue.supervisor.venue import SupervisedVenue
 from tests.bus.bus_help import (
-    SMALL_SEGMENTS,
     counters,
     flow,
     has_logged,
@@ -51,6 +49,7 @@ from tests.bus.datagram_relay import Alteration, DatagramRelay, udp
 from tests.bus.messages import logged, numbered
 from tests.gateways import deployment
 from tests.gateways.http_venue import HttpClient, write_http_config
+from tests.venue import Venue
 from tests.waiting import TIMEOUT_S, wait_for
 
 BIDS_ONLY = 2
@@ -58,22 +57,18 @@ BIDS_ONLY = 2
 ORDER_IDS = count(0x1122334455660000)
 
 
-class Venue:
+class EncryptedVenue(Venue):
     """A node and its recorder on UDP. Clients use the node's media driver."""
 
-    def __init__(self, stack: ExitStack, folder: Path, *options: str) -> None:
+    def __init__(self, folder: Path, *options: str) -> None:
         self.tls, self.port, self.recorder_port = write_tls_files(folder / "tls"), free_port(), free_port()
-        options = (*self.tls.server_options, *options)
-        self.supervised = stack.enter_context(SupervisedVenue(folder))
-        self.node = self.supervised.add_node(*SMALL_SEGMENTS, "--ingress", udp(self.port), *options)
-        options = (*options, "--key-file", str(self.node.key_file), "--serve", udp(self.recorder_port))
-        [self.recorder] = self.supervised.add_recorders(*SMALL_LOG, *options)
-        self.supervised.start()
-        self.supervised.administer(instrument(1), instrument(BIDS_ONLY))
+        node = *self.tls.server_options, *options, "--ingress", udp(self.port)
+        recorder = *self.tls.server_options, *options, *SMALL_LOG, "--serve", udp(self.recorder_port)
+        super().__init__(folder, node=node, recorder=recorder, listing=[instrument(1), instrument(BIDS_ONLY)])
 
     def config(self, **settings: Any) -> ClientConfig:
         defaults = {"ingress": udp(self.port), "recorder": udp(self.recorder_port), "tls_ca_file": self.tls.ca}
-        return self.node.client_config(timeout_s=TIMEOUT_S, **defaults | settings)
+        return self.client_config(**defaults | settings)
 
     def follow(self, *arguments: Any, **settings: Any) -> Follower:
         settings = {"channel": udp(self.recorder_port), "tls_ca_file": self.tls.ca} | settings
@@ -81,15 +76,15 @@ class Venue:
 
 
 @pytest.fixture(scope="module")
-def lenient(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Venue]:
-    with ExitStack() as stack:
-        yield Venue(stack, tmp_path_factory.mktemp("lenient"))
+def lenient(tmp_path_factory: pytest.TempPathFactory) -> Iterator[EncryptedVenue]:
+    with EncryptedVenue(tmp_path_factory.mktemp("lenient")) as venue:
+        yield venue
 
 
 @pytest.fixture(scope="module")
-def strict(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Venue]:
-    with ExitStack() as stack:
-        yield Venue(stack, tmp_path_factory.mktemp("strict"), "--require-tls")
+def strict(tmp_path_factory: pytest.TempPathFactory) -> Iterator[EncryptedVenue]:
+    with EncryptedVenue(tmp_path_factory.mktemp("strict"), "--require-tls") as venue:
+        yield venue
 
 
 def bid(client: Client, **fields: Any) -> Any:
@@ -124,7 +119,7 @@ def replay_earlier_payload() -> Alteration:
 
 
 @pytest.mark.parametrize("is_encrypted", [False, True])
-def test_a_capture_shows_the_fields_of_an_order_only_without_encryption(lenient: Venue, is_encrypted: bool):
+def test_a_capture_shows_the_fields_of_an_order_only_without_encryption(lenient: EncryptedVenue, is_encrypted: bool):
     ca = lenient.tls.ca if is_encrypted else None
     with DatagramRelay(lenient.port) as node, DatagramRelay(lenient.recorder_port) as recorder:
         with Client(lenient.config(ingress=node.requests.channel, egress=node.egress, tls_ca_file=ca)) as client:
@@ -141,7 +136,7 @@ def test_a_capture_shows_the_fields_of_an_order_only_without_encryption(lenient:
 @pytest.mark.parametrize("direction_name", ["requests", "responses"])
 @pytest.mark.parametrize("fault", ["changed", "repeated"])
 def test_an_altered_datagram_ends_the_connection_and_each_order_is_executed_once(
-    strict: Venue, direction_name: str, fault: str
+    strict: EncryptedVenue, direction_name: str, fault: str
 ):
     failures = counters(strict.node.aeron_dir)["tls failures"]
     with (
@@ -159,7 +154,7 @@ def test_an_altered_datagram_ends_the_connection_and_each_order_is_executed_once
 
 
 @pytest.mark.system
-def test_a_burst_can_be_sent_replayed_and_followed_despite_a_corrupted_datagram(strict: Venue):
+def test_a_burst_can_be_sent_replayed_and_followed_despite_a_corrupted_datagram(strict: EncryptedVenue):
     with Client(strict.config()) as client:
         start = client.last_event
         events = send_all(client, flow(1, 20_000))
@@ -180,7 +175,7 @@ def test_a_burst_can_be_sent_replayed_and_followed_despite_a_corrupted_datagram(
         assert np.array_equal(rows[fields], rows_until(local, last)[fields])
 
 
-def test_every_kind_of_client_can_encrypt(strict: Venue):
+def test_every_kind_of_client_can_encrypt(strict: EncryptedVenue):
     async def call() -> list[int]:
         async with AsyncClient(strict.config()) as client:
             return (await client.call(order(1, instrument=BIDS_ONLY)))["kind"].tolist()
@@ -196,7 +191,7 @@ def test_every_kind_of_client_can_encrypt(strict: Venue):
 
 
 @pytest.mark.system
-def test_a_gateway_encrypts_its_connections_to_the_venue(strict: Venue):
+def test_a_gateway_encrypts_its_connections_to_the_venue(strict: EncryptedVenue):
     pytest.importorskip("grpc")
     file = strict.tls.ca.with_name("grpc.toml")
     channels = f'ingress = "{udp(strict.port)}"\nrecorder = "{udp(strict.recorder_port)}"'
@@ -208,7 +203,7 @@ def test_a_gateway_encrypts_its_connections_to_the_venue(strict: Venue):
 
 
 @pytest.mark.system
-def test_the_grpc_gateway_encrypts_without_a_settings_file(strict: Venue, tmp_path: Path):
+def test_the_grpc_gateway_encrypts_without_a_settings_file(strict: EncryptedVenue, tmp_path: Path):
     pytest.importorskip("grpc")
     file = init_cluster(tmp_path, segment_bytes=2 << 20)
     options = "--cluster", str(file), "--tls-ca-file", str(strict.tls.ca)
@@ -222,7 +217,7 @@ def test_the_grpc_gateway_encrypts_without_a_settings_file(strict: Venue, tmp_pa
             bid(client)
 
 
-def test_a_plain_client_is_refused_if_encryption_is_required(strict: Venue):
+def test_a_plain_client_is_refused_if_encryption_is_required(strict: EncryptedVenue):
     with pytest.raises(Disconnected, match="requires encryption"):
         Client(strict.config(tls_ca_file=None)).connect()
     with pytest.raises(Disconnected, match="requires encryption"):
@@ -230,7 +225,7 @@ def test_a_plain_client_is_refused_if_encryption_is_required(strict: Venue):
 
 
 @pytest.mark.system
-def test_an_encrypting_client_never_falls_back_to_plain(lenient: Venue, tmp_path: Path):
+def test_an_encrypting_client_never_falls_back_to_plain(lenient: EncryptedVenue, tmp_path: Path):
     other_ca = write_tls_files(tmp_path).ca
     with pytest.raises(Disconnected, match="invalid peer certificate"):
         Client(lenient.config(tls_ca_file=other_ca)).connect()
@@ -245,7 +240,9 @@ def test_an_encrypting_client_never_falls_back_to_plain(lenient: Venue, tmp_path
         Client(node.client_config(tls_ca_file=other_ca, timeout_s=TIMEOUT_S)).connect()
 
 
-def test_sighup_replaces_the_certificate_for_new_connections_and_refuses_a_bad_one(lenient: Venue, tmp_path: Path):
+def test_sighup_replaces_the_certificate_for_new_connections_and_refuses_a_bad_one(
+    lenient: EncryptedVenue, tmp_path: Path
+):
     def reload(outcome: str) -> None:
         for process in (lenient.node, lenient.recorder):
             popen(process).send_signal(signal.SIGHUP)
@@ -270,7 +267,7 @@ def test_sighup_replaces_the_certificate_for_new_connections_and_refuses_a_bad_o
 
 
 @pytest.mark.system
-def test_an_encrypted_client_rides_through_a_transfer_and_a_failover(strict: Venue, tmp_path: Path):
+def test_an_encrypted_client_rides_through_a_transfer_and_a_failover(strict: EncryptedVenue, tmp_path: Path):
     file, tls = init_cluster(tmp_path / "cluster", segment_bytes=2 << 20), write_tls_files(tmp_path / "tls")
     with SupervisedCluster(file, (*tls.server_options, "--require-tls")) as cluster:
         shutil.copytree(strict.tls.ca.parent, tls.ca.parent, dirs_exist_ok=True)  # members reload it too
@@ -292,7 +289,7 @@ def test_an_encrypted_client_rides_through_a_transfer_and_a_failover(strict: Ven
 
 
 @pytest.mark.system
-def test_a_reconnecting_link_stops_trusting_a_replaced_ca(strict: Venue, tmp_path: Path):
+def test_a_reconnecting_link_stops_trusting_a_replaced_ca(strict: EncryptedVenue, tmp_path: Path):
     old, new, ingress = write_tls_files(tmp_path / "old"), write_tls_files(tmp_path / "new"), udp(free_port())
     with small_node(tmp_path / "journal", None, *old.server_options, ingress=ingress) as node:
         config = node.client_config(aeron_dir=strict.node.aeron_dir, tls_ca_file=old.ca, timeout_s=TIMEOUT_S)
@@ -312,8 +309,8 @@ def test_a_reconnecting_link_stops_trusting_a_replaced_ca(strict: Venue, tmp_pat
 @pytest.mark.system
 def test_gateways_adopt_a_new_authority_without_a_restart(tmp_path: Path):
     pytest.importorskip("grpc")
-    with ExitStack() as stack:
-        venue, new = Venue(stack, tmp_path, "--require-tls"), write_tls_files(tmp_path / "new")
+    with EncryptedVenue(tmp_path, "--require-tls") as venue, ExitStack() as stack:
+        new = write_tls_files(tmp_path / "new")
         channels = f'ingress = "{udp(venue.port)}"\nrecorder = "{udp(venue.recorder_port)}"'
         plain = f"[venue]\n{channels}\n"
         encrypted, key = plain + 'tls-ca-file = "tls/ca.pem"\n', f'key-file = "{venue.node.key_file}"\n'
@@ -321,10 +318,9 @@ def test_gateways_adopt_a_new_authority_without_a_restart(tmp_path: Path):
         (tmp_path / "fix.toml").write_text(encrypted + key)
         (tmp_path / "grpc.toml").write_text(encrypted)
         fix, http, grpc = gateways = [
-            venue.supervised.add_gateway(name, "--config", str(tmp_path / f"{name}.toml"))
-            for name in ("fix", "http", "grpc")
+            venue.add_gateway(name, "--config", str(tmp_path / f"{name}.toml")) for name in ("fix", "http", "grpc")
         ]
-        venue.supervised.start()
+        venue.start()
         shutil.copytree(new.ca.parent, venue.tls.ca.parent, dirs_exist_ok=True)
         for gateway in gateways:
             popen(gateway).send_signal(signal.SIGHUP)
@@ -418,7 +414,7 @@ def test_a_venue_file_is_refused_if_its_cluster_would_refuse_its_own_gateways_an
 
 @pytest.mark.system
 @pytest.mark.parametrize("settings", [{}, {"tls_ca_file": None}], ids=["encrypted", "plain"])
-def test_the_largest_messages_are_published_over_udp(lenient: Venue, settings: dict[str, Any]):
+def test_the_largest_messages_are_published_over_udp(lenient: EncryptedVenue, settings: dict[str, Any]):
     payloads = numbered(1_200, 16_000)
     with Client(lenient.config(**settings)) as client:
         client.publish_many(topic := f"large {client.session}", payloads, key="k")

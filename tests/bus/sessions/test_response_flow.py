@@ -8,20 +8,18 @@ import pytest
 from seriatim import Client, ClientConfig
 from seriatim.aeron import CncFile, ThreadingMode
 from seriatim.venue.supervisor.helpers import free_port
-from seriatim.venue.supervisor.venue import SupervisedVenue
-from tests.bus.bus_help import SMALL_SEGMENTS, external_driver, order
+from tests.bus.bus_help import external_driver, order
 from tests.bus.datagram_relay import DATA_FRAME, DatagramRelay, udp
-from tests.waiting import TIMEOUT_S, wait_for
+from tests.venue import Venue
+from tests.waiting import wait_for
 
 RECEIVE_CHANNEL_TYPE_ID = 7
 
 
 @pytest.fixture(scope="module")
 def config(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ClientConfig]:
-    with SupervisedVenue(tmp_path_factory.mktemp("flow")) as venue:
-        node = venue.add_node(*SMALL_SEGMENTS, "--ingress", ingress := udp(free_port()))
-        venue.start()
-        yield node.client_config(ingress=ingress, timeout_s=TIMEOUT_S)
+    with Venue(tmp_path_factory.mktemp("flow"), node=("--ingress", ingress := udp(free_port())), listing=()) as venue:
+        yield venue.client_config(ingress=ingress)
 
 
 @pytest.mark.parametrize(

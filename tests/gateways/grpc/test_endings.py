@@ -127,7 +127,7 @@ def test_a_half_closed_call_fails_if_its_last_response_does_not_come(
     monkeypatch.setattr(server, "DRAIN_TIMEOUT_S", 0.1)
     with raw_call(address) as client:
         client.log_on()
-        with suspended(venue), pytest.raises(grpc.RpcError, match="responses may be missing"):
+        with suspended(venue.node), pytest.raises(grpc.RpcError, match="responses may be missing"):
             remaining_frames(client)
 
 

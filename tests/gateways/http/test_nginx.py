@@ -27,8 +27,7 @@ from tests.gateways.http.raw_client import (
     read_until,
     read_while_sending,
 )
-from tests.gateways.http.test_endings import BASKET, READY
-from tests.gateways.http.test_trade_socket import ORDER, PLACE, call, live_prices
+from tests.gateways.http.web_sockets import BASKET, ORDER, PLACE, READY, call, live_prices
 from tests.gateways.http_venue import KEYS, HttpClient
 from tests.gateways.market_venue import MarketVenue, market
 from tests.waiting import TIMEOUT_S, wait_for

@@ -17,11 +17,11 @@ from seriatim.errors import ConfigError
 from seriatim.gateways.http.server import serve
 from seriatim.gateways.http.settings import HttpConfig, read_config
 from seriatim.venue.supervisor.helpers import free_port
-from seriatim.venue.supervisor.node import SupervisedNode
-from seriatim.venue.supervisor.services import GatewayProcess, RecorderProcess
+from seriatim.venue.supervisor.services import SMALL_LOG
 from tests.bus.bus_help import has_logged
 from tests.gateways.deployment import Deployment
 from tests.gateways.http_venue import KEYS, HttpClient, http_venue, write_http_config
+from tests.venue import Venue
 from tests.waiting import TIMEOUT_S, wait_for
 
 IDEMPOTENCY_KEY = {"Idempotency-Key": "order 17"}
@@ -414,12 +414,9 @@ def test_concurrent_queries_of_one_outcome_all_get_a_response(crashing: tuple[De
 
 @pytest.mark.system
 def test_a_relaxed_node_is_refused(tmp_path: Path):
-    with (
-        SupervisedNode(tmp_path / "journal", durability="relaxed") as venue,
-        RecorderProcess(venue.journal, tmp_path / "log", aeron_dir=venue.aeron_dir),
-        GatewayProcess(venue.aeron_dir, "--config", str(write_http_config(tmp_path)), protocol="http") as gateway,
-    ):
-        refused = HttpClient(gateway.port).request("GET", "/orders")
+    http = "--config", write_http_config(tmp_path)
+    with Venue(tmp_path, node=("--durability", "relaxed"), recorder=SMALL_LOG, http=http) as venue:
+        refused = HttpClient(venue.http.port).request("GET", "/orders")
         assert (refused.status, "relaxed" in refused.body["message"]) == (503, True)
 
 

@@ -11,7 +11,6 @@ from urllib.request import urlopen
 
 import pytest
 
-from seriatim._common.ports import free_ports
 from seriatim.client import administer
 from seriatim.cluster.config import load_cluster
 from seriatim.engine import (
@@ -33,7 +32,8 @@ from tests.gateways.browser import CHROMIUM, Browser, log_in
 from tests.gateways.http_venue import KEYS, HttpClient, http_venue
 from tests.gateways.market_venue import MarketVenue, market
 from tests.gateways.page_scene import BITCOIN, SCREENS, coin_market, place, resize, run_operator_command, select
-from tests.tools.up_process import children, up
+from tests.tools.processes import subcommands
+from tests.venue import Up
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = pytest.mark.system
@@ -84,17 +84,15 @@ def test_the_operator_sees_the_members_and_a_change_of_leader(tmp_path: Path, br
         leaders = ((member, int(cells[2])) for member, cells in rows().items() if cells[:2] == ["leader", "running"])
         return next((each for each in leaders if each[1] > term and summary == f"Member {each[0]} leads."), None)
 
-    ports, folder = free_ports(4), tmp_path / "venue"
-    aeron_dir = Path(f"/dev/shm/seriatim-page-cluster-{os.getpid()}")
-    with up(folder, aeron_dir, ports, flags=("--nodes", "3")) as (process, settings):
-        log_in(browser, ports[0], settings["key"])
+    with Up(folder := tmp_path / "venue", "--nodes", "3") as venue:
+        log_in(browser, venue.ports["http"], venue.locations["key"])
         resize(browser, *SCREENS["desktop"])
         browser.click("#to-venue")
         browser.until("document.querySelector('#members')?.checkVisibility()")
         leader, term = wait_for(lambda: leader_after(0))
         wait_for(lambda: sorted(cells[0] for cells in rows().values()) == ["follower", "follower", "leader"])
         browser.until("document.querySelector('#venue .tables').innerText.includes('stamped')")
-        pids = Path(f"/proc/{process.pid}/task/{process.pid}/children").read_text().split()
+        pids = Path(f"/proc/{venue.process.pid}/task/{venue.process.pid}/children").read_text().split()
         [pid] = [int(pid) for pid in pids if f"--member\0{leader}\0" in Path(f"/proc/{pid}/cmdline").read_text()]
         os.kill(pid, signal.SIGSTOP)
         try:
@@ -113,13 +111,12 @@ def test_the_operator_sees_the_members_and_a_change_of_leader(tmp_path: Path, br
 @pytest.mark.parametrize("restarts", [pytest.param(0, marks=pytest.mark.smoke), 2])
 @pytest.mark.timeout(300)
 def test_the_page_trades_with_a_fix_client_and_survives_a_node_restart(tmp_path: Path, browser: Browser, restarts: int):
-    ports = free_ports(4)
-    with up(tmp_path / "venue", Path(f"/dev/shm/seriatim-page-{os.getpid()}"), ports) as (process, settings):
-        log_in(browser, ports[0], settings["key"])
+    with Up(tmp_path / "venue") as venue:
+        log_in(browser, venue.ports["http"], venue.locations["key"])
         enter(browser, "50.25", "3")
         browser.until(f"{ORDER_ROWS_TEXT}.includes('50.25')")
         browser.until("document.querySelector('#book .own')?.innerText.includes('50.25')")
-        with FixClient("127.0.0.1", ports[1], sender="DESK", target="SERIATIM") as client:
+        with FixClient("127.0.0.1", venue.ports["fix"], sender="DESK", target="SERIATIM") as client:
             client.send("D", {11: "1", 55: "OAK", 54: 2, 38: 3, 40: 2, 44: "50.25", 60: "20261224-10:00:00"})
             browser.until("document.querySelector('#executions tbody')?.innerText.includes('50.25')")
         browser.until(f"!{ORDER_ROWS_TEXT}")
@@ -136,10 +133,10 @@ def test_the_page_trades_with_a_fix_client_and_survives_a_node_restart(tmp_path:
         browser.run("location.hash = '#/venue'")
         browser.until("document.querySelector('#venue .tables').innerText.includes('live orders')")
         for _ in range(restarts):
-            freeze(process)  # the supervisor would restart the node before the page notices
-            os.kill(children(process.pid)["node"], signal.SIGKILL)
+            freeze(venue.process)  # the supervisor would restart the node before the page notices
+            os.kill(subcommands(venue.process.pid)["node"], signal.SIGKILL)
             browser.until("document.querySelector('#state').innerText.startsWith('The venue is unreachable')")
-            process.send_signal(signal.SIGCONT)
+            venue.process.send_signal(signal.SIGCONT)
             browser.until("document.querySelector('#state').innerText === 'Connected'")
 
 

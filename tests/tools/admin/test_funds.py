@@ -7,15 +7,14 @@ import signal
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from decimal import Decimal
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from seriatim import Client, ClientConfig, administer
-from seriatim._common.ports import free_ports
+from seriatim import Client, administer
 from seriatim.auth.keys import write_key
 from seriatim.engine import Deposit, EventKind, NewOrder, Side
 from seriatim.errors import CommandRejected, LogonRefused
@@ -26,7 +25,8 @@ from seriatim.tools.commands.admin import transfers
 from tests.cluster.hosts import request
 from tests.command_line import error_of, output_of, run_main, run_process
 from tests.tools.listings import EXAMPLE
-from tests.tools.up_process import children, up
+from tests.tools.processes import subcommands
+from tests.venue import Up
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = pytest.mark.system
@@ -39,25 +39,13 @@ FILE += 'user = "alice"\n[fix.client.DESK]\n[fix.client.FIRM]\nuser = "bob"\n'
 SELL = {"instrument": "BTC/USD", "side": "sell", "quantity": "1", "price": "67000"}
 
 
-@dataclass
-class FundedVenue:
-    folder: Path
-    aeron_dir: str
-    ports: list[int]
-    pid: int
-
+class FundedVenue(Up):
     def words(self, line: str, user: str = "") -> list[object]:
         logon = f"--key-file={self.folder / (user or 'operator')}.key", f"--user={user}"
         return ["admin", *shlex.split(line), "--aeron-dir", self.aeron_dir, *logon]
 
     def run(self, line: str, user: str = "") -> Any:
         return json.loads(output_of(*self.words(line, user), "--json"))
-
-    def client(self, user: str, **options: Any) -> Client:
-        key_file = self.folder / f"{user or 'operator'}.key"
-        return Client(
-            ClientConfig(aeron_dir=self.aeron_dir, user=user, key_file=key_file, timeout_s=TIMEOUT_S), **options
-        )
 
     def totals(self, asset: str) -> dict[str, Decimal]:
         rows = (row for row in self.run("funds show")["balances"] if row["asset"] == asset)
@@ -71,12 +59,12 @@ class FundedVenue:
 
 @pytest.fixture(scope="module")
 def venue(tmp_path_factory: pytest.TempPathFactory) -> Iterator[FundedVenue]:
-    folder, aeron_dir, ports = tmp_path_factory.mktemp("funds"), f"/dev/shm/seriatim-funds-{os.getpid()}", free_ports(4)
+    folder = tmp_path_factory.mktemp("funds")
     for name in ("alice", *ROLES):
         write_key(folder / f"{name}.key")
     (folder / "venue.toml").write_text(FILE)
-    with up(folder, Path(aeron_dir), ports) as (process, _):
-        yield FundedVenue(folder, aeron_dir, ports, process.pid)
+    with FundedVenue(folder) as venue:
+        yield venue
 
 
 @pytest.fixture
@@ -92,9 +80,11 @@ def test_gateway_clients_spend_what_they_got_before_their_first_logon_and_after_
         venue.run(f"funds deposit {owner} 1 BTC", "bank")
     assert venue.totals("BTC") == {"key:bot": 1, "alice": 1, "fix:DESK": 1, "bob": 1}
     for secret in SECRETS.values():
-        assert [request(venue.ports[0], "/orders", secret, SELL)[0] for _ in range(2)] == [201, 409]
+        assert [request(venue.ports["http"], "/orders", secret, SELL)[0] for _ in range(2)] == [201, 409]
     for sender in ("DESK", "FIRM"):
-        with FixClient("127.0.0.1", venue.ports[1], sender=sender, target="SERIATIM", timeout_s=TIMEOUT_S) as client:
+        with FixClient(
+            "127.0.0.1", venue.ports["fix"], sender=sender, target="SERIATIM", timeout_s=TIMEOUT_S
+        ) as client:
             client.send("D", {11: "1", 55: "BTC/USD", 54: 2, 38: 1, 40: 2, 44: "67000", 60: "20261224-10:00:00"})
             assert client.receive()[39] == "0"
     before = venue.run("funds show")
@@ -202,7 +192,7 @@ def test_a_transfer_whose_number_is_taken_first_moves_on(
 
 @pytest.mark.parametrize("fault", ["interrupt before", "interrupt during", "interrupt after", "timeout"])
 def test_the_printed_command_retries_exactly_once(venue: FundedVenue, asset: str, fault: str):
-    node = children(venue.pid)["node"]
+    node = subcommands(venue.process.pid)["node"]
 
     def fail(client: Client, command: Deposit) -> None:
         if fault in ("interrupt during", "timeout"):

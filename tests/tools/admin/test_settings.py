@@ -9,7 +9,7 @@ from unittest.mock import patch
 
 import pytest
 
-from seriatim import Client, ClientConfig, administer
+from seriatim import Client, administer
 from seriatim._reload.apply import reload_processes
 from seriatim.cluster.settings.store import SettingsStore
 from seriatim.engine import SetHalt
@@ -90,10 +90,8 @@ class Operator:
         return {each.labels["state"]: each.value for each in found}
 
     def logs_on(self, name: str, word: str = "") -> bool:
-        settings = {"user": name, "key": secret(word or name).encode()}
-        single = ClientConfig(aeron_dir=self.host.aeron_dir, timeout_s=TIMEOUT_S, **settings)
         try:
-            with Client(self.host.client_config(**settings) if self.host.file.exists() else single):
+            with Client(self.host.client_config(name, key=secret(word or name).encode())):
                 return True
         except LogonRefused:
             return False
@@ -184,7 +182,7 @@ def test_a_start_gives_no_access_that_its_file_has_withdrawn_while_the_commit_is
     (venue := Operator(hosts.create(start=False))).start(OAK + user("ann") + user("bob") + key("bot"))
     venue.host.stop()
     venue.file.write_text(OAK + user("ann") + key("bot", "read"))
-    with patch("tests.cluster.hosts.SERIATIM", [sys.executable, "-P", "-c", LATE_COMMIT]):
+    with patch("tests.venue.up.SERIATIM", [sys.executable, "-P", "-c", LATE_COMMIT]):
         venue.host.start(wait=False)
     hosts.await_voters(1)
     assert (venue.logs_on("ann"), venue.logs_on("bob"), "bob" in venue.shown()) == (True, False, True)
