@@ -17,7 +17,6 @@ import pytest
 from seriatim.gateways.fix.client import FixClient
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.process import SupervisedProcess, start_together
-from seriatim.venue.supervisor.services import GatewayProcess
 from tests.bus.bus_help import order
 from tests.cluster.cluster_help import new_cluster, standby_process
 from tests.gateways.deployment import order as fix_order
@@ -41,22 +40,13 @@ def metric_names(text: str) -> set[str]:
 def trading(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[str, Callable[[], None]]]:
     """A complete venue: the address of its metrics, and a function that sends a few orders."""
     folder, address = tmp_path_factory.mktemp("venue"), f"127.0.0.1:{free_port()}"
-    with http_venue(folder) as (deployment, web), ExitStack() as stack:
-        node, aeron_dir = deployment.node, deployment.aeron_dir
-        server, fix = stack.enter_context(PostgresServer()), GatewayProcess(aeron_dir)
-        publisher = deployment.publisher()
-        publisher.command += ["--keep", "1"]
-        for process in (
-            publisher,
-            fix,
-            GatewayProcess(aeron_dir, protocol="grpc"),
-            SupervisedProcess(
-                ("sink", "postgres", str(folder / "log"), "--to", server.address, "--aeron-dir", aeron_dir),
-            ),
-            SupervisedProcess(("metrics", "--listen", address, "--aeron-dir", aeron_dir)),
-        ):
-            stack.enter_context(process)
-        client = stack.enter_context(node.client())
+    parts = {"fix": (), "grpc": (), "publisher": ("--keep", "1")}
+    with PostgresServer() as server, http_venue(folder, **parts) as (deployment, web), ExitStack() as stack:
+        venue, fix = deployment.venue, deployment.venue.fix
+        venue.add_sink("sink", "postgres", "--to", server.address)
+        venue.add_metrics(address)
+        venue.start()
+        client = stack.enter_context(venue.client())
         # The interval is long because this client sends no heartbeats between trades.
         desk = stack.enter_context(FixClient("127.0.0.1", fix.port, sender="DESK", target="SERIATIM", heartbeat_s=600))
 

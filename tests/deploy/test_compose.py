@@ -13,10 +13,11 @@ import pytest
 import yaml
 
 from seriatim.gateways.http.keys import hash_of
-from tests.cluster.hosts import kill_tree, trade
+from tests.cluster.hosts import trade
 from tests.command_line import output_of
 from tests.private_network import configure, in_private_network
 from tests.root.page_reader import parse
+from tests.venue.up import kill_tree
 from tests.waiting import TIMEOUT_S
 
 pytestmark = pytest.mark.system
