@@ -229,7 +229,9 @@ class _TopLevel:
     def __post_init__(self) -> None:
         check_types(self, "")
         if not re.fullmatch(f"[0-9A-Fa-f]{{{2 * CLUSTER_ID_BYTES}}}", self.id):
-            raise ConfigError(f"id is {self.id!r}; it must be the 32 hexadecimal digits that `cluster init` wrote")
+            raise ConfigError(
+                f"id is {self.id!r}; it must be the 32 hexadecimal digits that the cluster was created with"
+            )
 
 
 def read_cluster(table: dict[str, Any], file: Path) -> ClusterConfig:

@@ -21,9 +21,9 @@ def check_identity(journal: Path, cluster: ClusterConfig, member_id: int) -> Non
             unfit_reason, wal_bytes, is_standby = meta.unfit_reason, meta.wal_bytes, meta.is_standby
     except NotAJournal:
         raise MemberUnfit(
-            f"member {member_id} has no journal in {journal}. Mount its disk; or before its first start, move the "
-            "directory from `seriatim cluster init` or `add` there. If the journal is lost, the member has forgotten "
-            "its votes: replace it, with `seriatim cluster join` and a new token, or with `seriatim cluster replace`"
+            f"member {member_id} has no journal in {journal}. Mount its disk, or move its directory there. If the "
+            "journal is lost, the member has forgotten its votes: replace it, with `seriatim cluster join` and a new "
+            "token"
         ) from None
     if cluster_id != cluster.cluster_id:
         problem = f"belongs to cluster {cluster_id.hex()}, not {cluster.cluster_id.hex()}"
@@ -43,7 +43,7 @@ def check_identity(journal: Path, cluster: ClusterConfig, member_id: int) -> Non
     elif wal_bytes < MEMBER_WAL_BYTES_MIN:
         problem = (
             f"has a write-ahead log of {wal_bytes} bytes, but a member needs {MEMBER_WAL_BYTES_MIN} or it can stall; "
-            "create the cluster again with `seriatim cluster init`"
+            "create the cluster again with `seriatim cluster create`"
         )
     else:
         return

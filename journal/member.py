@@ -87,13 +87,13 @@ def check_not_member(meta: Meta) -> None:
     """Raise `JournalError` for a member's journal: if a single node ran on it, it would diverge from the cluster."""
     if meta.is_standby:
         raise JournalError(
-            f"{meta.path.parent} is the journal of a standby: run it with `seriatim cluster standby run`, or promote "
+            f"{meta.path.parent} is the journal of a standby: run `seriatim up` on its host's directory, or promote "
             "it with `seriatim cluster recover`"
         )
     if meta.is_member:
         raise JournalError(
-            f"{meta.path.parent} is the journal of a cluster member: start it with `seriatim node --cluster FILE "
-            f"--member {meta.node_id}`, or run a single node on a copy made by `seriatim journal backup`"
+            f"{meta.path.parent} is the journal of a cluster member (id {meta.node_id}): run `seriatim up` on the "
+            "directory that has its cluster.toml, or run a single node on a copy made by `seriatim journal backup`"
         )
 
 

@@ -93,7 +93,7 @@ def journal_id_of(folder: Path) -> str:
     """Return the id of the journal that an event log was recorded from. Raises ConfigError."""
     cluster_id = (checked_meta(folder) or {}).get("cluster")
     if not isinstance(cluster_id, str):
-        raise ConfigError(f"there is no event log in {folder}; create one with `seriatim recorder`")
+        raise ConfigError(f"there is no event log in {folder}; `seriatim up DIR` keeps one in DIR/log")
     return cluster_id
 
 

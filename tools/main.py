@@ -88,7 +88,7 @@ def cli() -> None:
       seriatim demo                       watch simulated traders on a node
       seriatim up                         run a venue on this machine
       seriatim admin halt --all           stop its trading
-      seriatim cluster create my-cluster --host 10.0.0.1
+      seriatim cluster create venue --host 10.0.0.1
                                           set up the first of three hosts
       seriatim sim --seeds 100            run 100 fault simulations
     """

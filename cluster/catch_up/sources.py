@@ -104,8 +104,8 @@ class Sources(Closeable):
                 case "forked":
                     raise MemberUnfit(
                         f"the journal in {self._own.journal} has another history than the cluster: it has forked, and "
-                        f"the others' block {index} does not fit its hash chain. Keep it stopped, and run "
-                        "`seriatim cluster replace` or `standby add`, or `seriatim cluster join` in a new directory"
+                        f"the others' block {index} does not fit its hash chain. Keep it stopped, and replace it "
+                        "with `seriatim cluster join` in a new directory"
                     )
                 case _:
                     return step == "done"

@@ -218,11 +218,11 @@ def _check_journal(journal: Path, cluster: ClusterConfig, standby_id: int) -> No
             is_own = meta.is_standby and (meta.cluster_id, meta.node_id) == (cluster.cluster_id, standby_id)
     except NotAJournal:
         raise ConfigError(
-            f"standby {standby_id} has no journal in {journal}. Mount its disk, or move the directory created by "
-            "`seriatim cluster standby add` to that path; if it is lost, run `seriatim cluster join --standby`"
+            f"standby {standby_id} has no journal in {journal}. Mount its disk, or move its directory there. If "
+            "the journal is lost, run `seriatim cluster join --standby`"
         ) from None
     if not is_own:
         raise ConfigError(
             f"the journal in {journal} does not belong to this cluster's standby {standby_id}; if the standby was "
-            "promoted, start it with `seriatim node --cluster`"
+            "promoted, start it as a member, with `seriatim up`"
         )

@@ -1,5 +1,7 @@
 # `severity: page` needs immediate attention; `severity: ticket` can wait for working hours.
 # Scrape each venue in a job of its own, at least once a minute.
+# docs/operations/troubleshooting.md has more on each alert. The venue's log is the output of `seriatim up`, under
+# systemd `journalctl -u seriatim-host`. Each line names its process in the field `component`.
 groups:
   - name: seriatim
     rules:
@@ -9,7 +11,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: Prometheus cannot scrape the venue's metrics
-          action: Check that the machine is up, then restart `seriatim metrics`.
+          action: Check that the machine is up, that `seriatim up` runs there, and that Prometheus reaches the address `metrics` of venue.toml.
 
       - alert: NodeDown
         expr: >-
@@ -19,7 +21,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: No node is running, so trading has stopped
-          action: Check the node's log for the cause and restart it; it recovers from its journal.
+          action: Start `seriatim up`; the node recovers from its journal. If it already runs, its log says why the node keeps exiting.
 
       - alert: NodeRefusingCommands
         expr: seriatim_node_intake_stopped == 1 unless seriatim_node_member_id
@@ -37,7 +39,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: The node has written nothing for 10 s, although it writes a timestamp every second
-          action: Check for a hung disk (`dmesg`), then restart the node.
+          action: Check for a hung disk (`dmesg`), then restart `seriatim up`.
 
       - alert: DiskFullSoon
         expr: predict_linear(seriatim_node_disk_free_bytes[30m], 4 * 3600) < 0 or seriatim_node_disk_free_bytes < 2e9
@@ -45,7 +47,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: The journal's disk is nearly full, or will be full within four hours
-          action: Set or lower `--keep`, check `seriatim top` for readers that hold segments, or move backups away.
+          action: Set or lower `keep` in venue.toml and restart, check `seriatim top` for readers that hold segments, or move backups away.
 
       - alert: DiskSlow
         expr: histogram_quantile(0.5, rate(seriatim_node_stage_seconds_bucket{stage="commit"}[5m])) > 0.02
@@ -77,7 +79,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: The recorder is down, so clients cannot recover missed events and gateways accept no logons
-          action: Check the recorder's log. After a hash mismatch, keep the journal and the event log and report it. Otherwise restart the recorder.
+          action: Read in the venue's log why the recorder exits; `seriatim up` keeps restarting it. After a hash mismatch, keep the journal and the event log and report it.
 
       - alert: RecorderBehind
         expr: seriatim_recorder_behind_seconds > 10
@@ -93,7 +95,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: The market data publisher is down
-          action: Restart `seriatim marketdata`; receivers recover their gaps.
+          action: Read in the venue's log why the recorder, which runs the publisher, exits; `seriatim up` keeps restarting it. Receivers recover their gaps.
 
       - alert: MarketDataBehind
         # The second case is a publisher that hangs, and so does not update its lag.
@@ -113,7 +115,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: A gateway cannot reach the running node
-          action: Check the gateway's log and restart the gateway; no orders are lost.
+          action: Read the gateway's errors in the venue's log. After SIGTERM, `seriatim up` restarts the gateway; no orders are lost.
 
       - alert: GatewayOrSinkDown
         expr: >-
@@ -126,7 +128,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: A gateway or sink that ran within the last day has stopped
-          action: Check its log and restart it, or silence this alert for a day if it was retired.
+          action: Read in the venue's log why it exits, or silence this alert for a day if it was retired.
 
       - alert: SinkDisconnected
         expr: seriatim_sink_connected == 0
@@ -134,7 +136,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: A sink cannot write to its store
-          action: Read the cause in the sink's log. It catches up automatically when the store is back.
+          action: Read the cause in the venue's log. It catches up automatically when the store is back.
 
       - alert: SinkBehind
         expr: max by (job) (seriatim_recorder_seq) - on (job) group_right () seriatim_sink_seq > 100000
@@ -149,7 +151,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: Messages of the service {{ $labels.name }} are rejected
-          action: Its log has the reason. A rate limit delays them, and a kill switch discards them.
+          action: The venue's log has the reason. A rate limit delays them, and a kill switch discards them.
 
       - alert: ServiceDown
         expr: >-
@@ -160,7 +162,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: A copy of a service has failed, stopped or stalled
-          action: Read the cause in its log, or silence this alert for a day if it was retired.
+          action: Read the cause in `seriatim service list` or the venue's log, or silence this alert for a day if it was retired.
 
       - alert: RepeatedLogonFailures
         # increase() misses a burst in the first sample of a series, so the second clause covers new series.
@@ -171,7 +173,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: Repeated logon attempts with an invalid key
-          action: The node's log has the name and the source address (`a logon was denied`).
+          action: The venue's log has the name and the source address (`a logon was denied`).
 
       - alert: ReloadRefused
         expr: seriatim_config_last_reload_refused == 1
@@ -237,7 +239,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: A member is stopped, unreachable or copying segments, so the cluster tolerates one failure less
-          action: Run `seriatim cluster status`, then check the log of the member in the label `peer`.
+          action: Run `seriatim cluster status`, then start the host in the label `peer`, or replace it with `seriatim cluster join --replace`.
 
       - alert: TooFewVoters
         # The delay gives a new cluster or a replacement time to catch up. MemberDown covers voters that are absent.
@@ -299,4 +301,4 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: A standby has stopped, so the other site's copy of the log is ageing
-          action: Read its log (`journalctl -u seriatim-standby`), and start it.
+          action: Read the venue's log on its host, and start `seriatim up` there.

@@ -30,7 +30,7 @@ OVERWRITTEN = b"\0"
 """Placeholder for a published block whose bytes have changed. It is not a valid block."""
 CANNOT_REJOIN = (
     "This member may have forgotten votes and blocks, so it cannot rejoin: keep it stopped, do not restore its "
-    "files from a copy, and run `seriatim cluster replace`, or `seriatim cluster join` in a new directory"
+    "files from a copy, and replace it with `seriatim cluster join` in a new directory"
 )
 """The advice for a cluster member whose WAL is lost or damaged."""
 _NOT_DAMAGE = (errno.ENOTDIR, errno.EMFILE, errno.ENFILE, errno.ENOMEM)

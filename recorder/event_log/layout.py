@@ -274,7 +274,7 @@ def check_readable(folder: Path, row: np.dtype = EVENT, service: str = "recorder
     if meta is not None and has_damaged_meta(folder, bytes.fromhex(str(meta["cluster"])), row):
         raise report_damage(folder, f"{folder / META_NAME} is damaged", service)
     if meta is None:
-        raise EventLogMismatch(f"there is no event log in {folder}; `seriatim recorder` creates one")
+        raise EventLogMismatch(f"there is no event log in {folder}; `seriatim up DIR` keeps one in DIR/log")
     if is_other_kind(meta, row):
         raise EventLogMismatch(f"{folder} holds a log of another kind; open it with the matching reader")
     expected = describe(b"", row, format_of(meta))

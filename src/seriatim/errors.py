@@ -170,7 +170,7 @@ class NoAnswer(SeriatimError, TimeoutError):
 
 
 class NoRecorder(NoAnswer):
-    """The request needs a recorder, and none responds: run `seriatim recorder` beside the node."""
+    """The request needs a recorder, and none responds: `seriatim up` runs one beside the node."""
 
 
 class OutcomeUnknown(NoAnswer):

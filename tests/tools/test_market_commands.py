@@ -63,7 +63,7 @@ def test_an_instrument_can_be_named_by_its_symbol(written: Written):
 def test_without_a_journal_or_a_publisher_the_error_suggests_both(tmp_path: Path):
     error = run("book", "--once", "--aeron-dir", tmp_path / "none", code=1)
     assert "no media driver" in error
-    assert "`seriatim marketdata JOURNAL`" in error
+    assert "`seriatim up`" in error
     assert "--once requires JOURNAL" in run("trades", "--once", code=2)
 
 

@@ -68,17 +68,17 @@ def command(
 ) -> None:
     """Show the best price levels of each instrument, live until Ctrl-C, or at a past moment.
 
-    The books are built from the directory JOURNAL, which a node may be writing. Without JOURNAL they come from the feed
-    of `seriatim marketdata`.
+    The books are built from the directory JOURNAL, which a node may be writing. Without JOURNAL they come from the
+    running venue's market data feed.
 
     Prices are in the instrument's currency and quantities in lots. With --json, prices are in ticks.
 
     \b
     Examples:
-      seriatim book my-journal
-      seriatim book my-journal --instrument OAK --depth 10 --once
-      seriatim book my-journal --at 100
-      seriatim book --cluster cluster.toml
+      seriatim book my-venue/journal
+      seriatim book my-venue/journal --instrument OAK --depth 10 --once
+      seriatim book my-venue/journal --at 100
+      seriatim book --cluster venue/cluster.toml
       seriatim book --json --channel 'aeron:udp?endpoint=127.0.0.1:9303'
     """
     once = once or not (as_json or console.is_terminal)

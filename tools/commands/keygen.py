@@ -77,18 +77,17 @@ def _write_identity(certificate_file: Path, key_file: Path, pems: tuple[str, str
 def command(file: Path, *, seal: bool, for_tls: bool, renew: bool, as_json: bool) -> None:
     """Write a new random logon key to FILE, readable only by you.
 
-    Pass it to nodes, recorders and other commands with --key-file, or in Python with `ClientConfig(key_file=…)`. Copy
-    it to other machines over a secure channel. A logon does not reveal the key, and no journal contains it.
+    Name it as a user's key-file in venue.toml. The user passes it with --key-file, or in Python with
+    `ClientConfig(key_file=…)`. Copy it to other machines over a secure channel. A logon does not reveal the key, and
+    no journal contains it.
 
     --tls writes server.pem and server.key for nodes and recorders, ca.pem for clients, and ca.key for --renew.
 
     \b
     Examples:
-      seriatim keygen venue.key
+      seriatim keygen my-venue/alice.key
       seriatim keygen --seal seal.key
       seriatim keygen --tls tls
-      seriatim node my-journal --key-file venue.key \\
-          --ingress 'aeron:udp?endpoint=127.0.0.1:9301'
     """
     if for_tls and seal:
         raise click.UsageError("--tls and --seal write different files; use one at a time")

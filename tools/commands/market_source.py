@@ -27,8 +27,8 @@ from seriatim.tools.output import progress
 
 WAIT_S = 0.25
 """The longest wait for updates, and so the time in which a stop is noticed."""
-HINT = "pass a JOURNAL to read it directly, or start `seriatim marketdata JOURNAL`"
-CLUSTER_HINT = "--cluster needs a media driver on this machine, and `seriatim marketdata --cluster` beside a member"
+HINT = "pass a JOURNAL to read it directly, or start the venue with `seriatim up`"
+CLUSTER_HINT = "--cluster needs a media driver on this machine, and a running host that publishes market data"
 
 market_source_options = stacked(
     click.argument("journal", type=NonEmptyPath(file_okay=False), required=False),

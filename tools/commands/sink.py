@@ -98,8 +98,8 @@ def postgres(address: str, **common: Any) -> None:
 
     \b
     Examples:
-      seriatim sink postgres my-log --to postgresql://localhost/venue
-      seriatim sink postgres my-log --to postgresql://localhost/venue --once
+      seriatim sink postgres my-venue/log --to postgresql://localhost/venue
+      seriatim sink postgres my-venue/log --to postgresql://localhost/venue --once
       seriatim sink postgres --cluster cluster.toml --key-file operator.key \\
           --to postgresql://localhost/venue
     """
@@ -123,8 +123,8 @@ def redis(address: str, keep: int | None, **common: Any) -> None:
 
     \b
     Examples:
-      seriatim sink redis my-log --to redis://localhost
-      seriatim sink redis my-log --to rediss://cache.example --keep 1000000
+      seriatim sink redis my-venue/log --to redis://localhost
+      seriatim sink redis my-venue/log --to rediss://cache.example --keep 1000000
     """
     with _optional_dependency("redis"):
         from seriatim.sinks.redis import RedisStore  # noqa: PLC0415
@@ -163,9 +163,10 @@ def parquet(
 
     \b
     Examples:
-      seriatim sink parquet my-log --to my-tables
-      seriatim sink parquet my-log --to my-tables --once
-      seriatim sink parquet my-log --to my-tables --interval 60 --merge-after 2
+      seriatim sink parquet my-venue/log --to my-tables
+      seriatim sink parquet my-venue/log --to my-tables --once
+      seriatim sink parquet my-venue/log --to my-tables --interval 60 \\
+          --merge-after 2
     """
     with _optional_dependency("pyarrow"):
         from seriatim.sinks.parquet import ParquetStore  # noqa: PLC0415

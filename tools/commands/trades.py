@@ -56,19 +56,19 @@ def command(
 ) -> None:
     """Print trades as they happen, until Ctrl-C, or those of a past period.
 
-    The trades are read from the directory JOURNAL, which a node may be writing. Without JOURNAL they come from the feed
-    of `seriatim marketdata`, which has no past trades. In a truncated journal, trades begin after the oldest snapshot.
+    The trades are read from the directory JOURNAL, which a node may be writing. Without JOURNAL they come from the
+    running venue's feed, which has no past trades. In a truncated journal, trades begin after the oldest snapshot.
 
     Prices are in the instrument's currency and quantities in lots. A trade that an operator voids is printed again,
     marked "void".
 
     \b
     Examples:
-      seriatim trades my-journal
-      seriatim trades my-journal --instrument OAK --last 100 --once
-      seriatim trades my-journal --since 100 --until 200
-      seriatim trades --cluster cluster.toml
-      seriatim trades my-journal --json --once > trades.jsonl
+      seriatim trades my-venue/journal
+      seriatim trades my-venue/journal --instrument OAK --last 100 --once
+      seriatim trades my-venue/journal --since 100 --until 200
+      seriatim trades --cluster venue/cluster.toml
+      seriatim trades my-venue/journal --json --once > trades.jsonl
     """
     is_range = since is not None or until is not None
     if journal is None and (once or is_range):

@@ -86,9 +86,10 @@ def command(
 ) -> None:
     """Run a complete venue until Ctrl-C: node, recorder, market data, FIX and HTTP gateways.
 
-    All data is stored in DIRECTORY (default: my-venue), and the next run continues from it. If it has a
-    venue.toml, that describes the whole venue. Otherwise a new venue lists the instrument OAK, and the gateways read
-    http.toml and fix.toml in DIRECTORY. An option overrides a file, with a warning. SIGHUP reloads all settings.
+    All data is stored in DIRECTORY (default: my-venue), and the next run continues from it. Describe the
+    venue in DIRECTORY/venue.toml, and apply your edits with `seriatim admin reload` or SIGHUP. An option overrides
+    the file, with a warning. Without that file, a new venue lists the instrument OAK, and the gateways read http.toml
+    and fix.toml in DIRECTORY.
 
     In the directory of a host (`seriatim cluster create` or `join`), it runs that host's member or standby and all that
     belongs beside it, and prints their logs.

@@ -52,7 +52,8 @@ impl AeronClient {
 
     /// Like [`Self::connect`], with the name that the driver's counters show.
     pub fn connect_as(dir: &Path, name: &CStr) -> Result<Self, String> {
-        let absent = || format!("no media driver in {}; start a node, or `seriatim driver`", dir.display());
+        let remedy = "start the venue with `seriatim up`, or on a client's own machine run `seriatim driver`";
+        let absent = || format!("no media driver in {}; {remedy}", dir.display());
         let path = CString::new(dir.as_os_str().as_bytes()).map_err(|_| absent())?;
         let cnc_inode = live_cnc_inode(dir).map_err(|error| match error.kind() {
             std::io::ErrorKind::PermissionDenied => {

@@ -69,7 +69,8 @@ def apply(change: Change, processes: Sequence[LocalProcess]) -> list[Outcome]:
             readers.setdefault(os.path.realpath(process.files[change.target]), []).append(process)
         elif process.kind == "node" and change.target in ("users", "key"):
             option = "--users" if change.target == "users" else "--key-file"
-            outcomes.append(Outcome(str(process), "failed", f"it runs without {option}; restart it with that option"))
+            remedy = "add the table [user] to venue.toml, or that option to a separate node, and restart it"
+            outcomes.append(Outcome(str(process), "failed", f"it runs without {option}; {remedy}"))
     for group in readers.values():
         file = Path(group[0].files[change.target])
         try:

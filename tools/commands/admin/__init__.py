@@ -33,7 +33,7 @@ TASKS = {
 
 @click.group("admin", cls=TaskGroup, tasks=TASKS)
 def command() -> None:
-    """Manage a running node: instruments, phases, funds, risk limits, halts and kill switches.
+    """Manage a running venue: instruments, phases, funds, risk limits, halts and kill switches.
 
     Each subcommand logs on, sends one command and prints the result. It needs the operator's key or the key of a user
     with the role `administer`, unless the node runs without keys. A rejected command prints the reason and exits with
@@ -46,11 +46,11 @@ def command() -> None:
 
     \b
     Examples:
-      seriatim admin instrument define 1 OAK --tick-size 0.01 --lot-size 1
+      seriatim admin instrument add ELM --tick-size 0.01 --lot-size 1
       seriatim admin limits set session 7 --max-quantity 1000 --rate 100/1s
       seriatim admin halt --all
       seriatim admin session kill 7 --user control --key-file control.key
-      seriatim admin show my-journal
+      seriatim admin show my-venue/journal
     """
 
 

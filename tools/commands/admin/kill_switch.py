@@ -11,8 +11,7 @@ from seriatim.tools.commands.admin.param_types import ID
 from seriatim.tools.options.shared import stacked
 
 # Help text templates.
-KILL = """Cancel all orders of {subject} and reject new ones until it is released. A killed session cannot publish
-either.
+KILL = """Cancel all orders of {subject} and reject new ones until it is released.{messages}
 
 This does not stop the user: {workaround}. To stop the user, run `seriatim admin user kill`.
 
@@ -24,6 +23,7 @@ WORKAROUND = {
     RiskScope.SESSION: "they can open another session",
     RiskScope.ACCOUNT: "they can use another account, or none (account 0, which cannot be killed)",
 }
+MESSAGES = {RiskScope.SESSION: " A killed session cannot publish either.", RiskScope.ACCOUNT: ""}
 RELEASE = """Accept new orders from {subject} again. Cancelled orders are not restored.
 
 \b
@@ -42,7 +42,7 @@ def kill_switch_group(scope: RiskScope, subject: str) -> click.Group:
     @group.command(
         "kill",
         short_help="Cancel all orders and reject new ones.",
-        help=KILL.format(subject=subject, name=name, workaround=WORKAROUND[scope]),
+        help=KILL.format(subject=subject, name=name, workaround=WORKAROUND[scope], messages=MESSAGES[scope]),
     )
     @target
     @sends_command

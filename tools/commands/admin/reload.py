@@ -31,10 +31,10 @@ change_options = stacked(
 )
 
 
-@click.command("reload", short_help="Reload users, keys and certificates.")
+@click.command("reload", short_help="Reload venue.toml, keys and certificates.")
 @change_options
 def command(**options: Any) -> None:
-    """Make the node, recorder and gateways read their users, keys and certificates again.
+    """Make the running venue read venue.toml, and its users, keys and certificates again.
 
     Unlike SIGHUP, it prints the result of each process, and exits with code 1 if one refuses its files, leaves an
     edit unapplied or is not reached. Without --cluster, run it as the venue's system account.
@@ -42,7 +42,7 @@ def command(**options: Any) -> None:
     \b
     Examples:
       seriatim admin reload
-      seriatim admin reload --cluster cluster.toml
+      seriatim admin reload --cluster venue
     """
     deliver(Change("reload", "servers"), RELOAD_GATEWAYS, **options)
 

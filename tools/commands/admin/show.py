@@ -67,11 +67,11 @@ def command(
 
     \b
     Examples:
-      seriatim admin show my-journal
-      seriatim admin show my-journal --instrument OAK
-      seriatim admin show my-journal --session 7 --account 5
-      seriatim admin show my-journal --from my-snapshot --json
-      seriatim admin show my-journal --at 100
+      seriatim admin show my-venue/journal
+      seriatim admin show my-venue/journal --instrument OAK
+      seriatim admin show my-venue/journal --session 7 --account 5
+      seriatim admin show my-venue/journal --from my-snapshot --json
+      seriatim admin show my-venue/journal --at 100
     """
     if at is None:
         settings = read_settings(folder, snapshot, read_key(key_file))

@@ -24,9 +24,9 @@ def command() -> None:
 
     \b
     Examples:
-      seriatim cluster create my-cluster --host 10.0.0.1
-      seriatim cluster status my-cluster/cluster.toml
-      seriatim cluster transfer my-cluster/cluster.toml
+      seriatim cluster create venue --host 10.0.0.1
+      seriatim cluster join venue TOKEN
+      seriatim cluster status venue
     """
 
 

@@ -35,7 +35,7 @@ def rotate_authority_command(
 
     \b
     Examples:
-      seriatim cluster rotate-authority my-venue
+      seriatim cluster rotate-authority venue
       seriatim cluster rotate-authority 10.0.0.1 --key-file operator.key
     """
     new, client = new_authority(ca, ca_key, access.cluster.cluster_id), LeaderClient(access, timeout_s)

@@ -78,7 +78,7 @@ def transfer_command(access: ClusterAccess, *, to: int | None, timeout_s: float,
 
     \b
     Examples:
-      seriatim cluster transfer cluster.toml
+      seriatim cluster transfer venue
       seriatim cluster transfer 10.0.0.1 --key-file operator.key --to 2
     """
     leader = operations.transfer(access, to, timeout_s=timeout_s)
@@ -149,7 +149,7 @@ def remove_command(access: ClusterAccess, member_id: int, *, timeout_s: float, a
 
     \b
     Example:
-      seriatim cluster remove cluster.toml 3
+      seriatim cluster remove venue 3
     """
     leader = membership.remove(access, member_id, timeout_s=timeout_s)
     if as_json:
@@ -174,7 +174,7 @@ def upgrade_command(access: ClusterAccess, *, timeout_s: float, as_json: bool) -
 
     \b
     Example:
-      seriatim cluster upgrade cluster.toml
+      seriatim cluster upgrade venue
     """
     before, after = operations.upgrade(access, partial(click.echo, err=True), timeout_s=timeout_s)
     if as_json:

@@ -48,7 +48,7 @@ def status_command(target: str, *, key_file: Path | None, timeout_s: float, as_j
 
     \b
     Examples:
-      seriatim cluster status my-cluster/cluster.toml
+      seriatim cluster status venue
       seriatim cluster status 10.0.0.1 --key-file operator.key --json
     """
     try:

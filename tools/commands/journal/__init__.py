@@ -49,9 +49,9 @@ def command() -> None:
 
     \b
     Examples:
-      seriatim journal info my-journal
-      seriatim journal dump my-journal --count 5
-      seriatim journal state my-journal --json
+      seriatim journal info my-venue/journal
+      seriatim journal dump my-venue/journal --count 5
+      seriatim journal state my-venue/journal --json
     """
     set_up_logs(as_json=False)
 
@@ -73,10 +73,10 @@ def state_command(folder: Path, key_file: Path | None, snapshot: Path | None, at
 
     \b
     Examples:
-      seriatim journal state my-journal
-      seriatim journal state my-journal --json
-      seriatim journal state my-journal --from my-snapshot
-      seriatim journal state my-journal --at 100
+      seriatim journal state my-venue/journal
+      seriatim journal state my-venue/journal --json
+      seriatim journal state my-venue/journal --from my-snapshot
+      seriatim journal state my-venue/journal --at 100
     """
     if at is not None:
         emit(state_at(folder, key_file, at, snapshot), as_json, f"{folder} at {at}")
@@ -106,9 +106,9 @@ def snapshot_command(folder: Path, path: Path | None, at_seq: int | None, key_fi
 
     \b
     Examples:
-      seriatim journal snapshot my-journal
-      seriatim journal snapshot my-journal my-snapshot
-      seriatim journal snapshot my-journal my-snapshot --at 1000
+      seriatim journal snapshot my-venue/journal
+      seriatim journal snapshot my-venue/journal my-snapshot
+      seriatim journal snapshot my-venue/journal my-snapshot --at 1000
     """
     if path is None and at_seq is not None:
         raise click.UsageError("--at requires FILE: a snapshot stored in the journal must be the newest")
@@ -128,8 +128,8 @@ def info_command(folder: Path, as_json: bool) -> None:
 
     \b
     Examples:
-      seriatim journal info my-journal
-      seriatim journal info my-journal --json
+      seriatim journal info my-venue/journal
+      seriatim journal info my-venue/journal --json
     """
     info, jumps = journal_info(folder), recent_jumps(folder)
     if as_json:
@@ -160,8 +160,8 @@ def skip_command(seq: int, folder: Path, key_file: Path | None, old_key_file: Pa
 
     \b
     Examples:
-      seriatim journal skip 4711 my-journal
-      seriatim journal skip 4711 my-journal --key-file venue.key
+      seriatim journal skip 4711 my-venue/journal
+      seriatim journal skip 4711 my-venue/journal --key-file operator.key
     """
     skip_poison(folder, seq, read_key(key_file), read_key(old_key_file) if old_key_file else None)
     emit({"skipped": seq, "journal": str(folder)}, as_json, "seriatim journal skip")

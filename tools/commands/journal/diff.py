@@ -67,9 +67,9 @@ def diff_command(
 
     \b
     Examples:
-      seriatim journal diff my-journal my-journal
-      seriatim journal diff my-journal --without 100
-      seriatim journal diff my-journal --until 100 --b-since 101 --json
+      seriatim journal diff my-venue/journal my-venue/journal
+      seriatim journal diff my-venue/journal --without 100
+      seriatim journal diff my-venue/journal --until 100 --b-since 101 --json
     """
     diff = compare(a, b, omitted, **selection)
     if as_json:

@@ -68,10 +68,10 @@ def dump_command(
 
     \b
     Examples:
-      seriatim journal dump my-journal
-      seriatim journal dump my-journal --from-seq 1000 --count 5
-      seriatim journal dump my-journal --since 10:15 --until 10:16 --events
-      seriatim journal dump my-journal --json | grep NewOrder
+      seriatim journal dump my-venue/journal
+      seriatim journal dump my-venue/journal --from-seq 1000 --count 5
+      seriatim journal dump my-venue/journal --since 10:15 --until 10:16 --events
+      seriatim journal dump my-venue/journal --json | grep NewOrder
     """
     if salvage and events:
         raise click.UsageError("--events needs a complete journal: make one with `seriatim journal backup --salvage`")

@@ -5,7 +5,7 @@ import click
 from seriatim.tools.options.param_types import NonEmptyPath
 from seriatim.tools.options.shared import key_file_option, option
 
-KEY_FILE = key_file_option("Operator's key, as for `seriatim node`. [default: the empty key]")
+KEY_FILE = key_file_option("The venue's operator.key. [default: the empty key]")
 JOURNAL = click.argument("folder", metavar="JOURNAL", type=NonEmptyPath())
 FROM = option(
     "--from",

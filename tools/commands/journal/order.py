@@ -49,9 +49,9 @@ def order_command(
 
     \b
     Examples:
-      seriatim journal order my-journal desk-a-0042
-      seriatim journal order my-journal 17 --by order-id --json
-      seriatim journal order my-journal A1 --user alice --since 10:15
+      seriatim journal order my-venue/journal desk-a-0042
+      seriatim journal order my-venue/journal 17 --by order-id --json
+      seriatim journal order my-venue/journal A1 --user alice --since 10:15
     """
     from seriatim.dataset.journal import Journal  # noqa: PLC0415 - loads the engine
     from seriatim.dataset.tables import DECIMALS_MAX  # noqa: PLC0415 - likewise

@@ -43,9 +43,9 @@ def plot_command(
 
     \b
     Examples:
-      seriatim journal plot my-journal
-      seriatim journal plot my-journal day.html --symbol OAK
-      seriatim journal plot my-journal open.png --until "9:45 New York"
+      seriatim journal plot my-venue/journal
+      seriatim journal plot my-venue/journal day.html --symbol OAK
+      seriatim journal plot my-venue/journal open.png --until "9:45 New York"
     """
     path = path or Path(f"{folder.resolve().name}.png")
     if path.suffix.lower() not in SUFFIXES:

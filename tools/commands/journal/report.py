@@ -38,8 +38,8 @@ def report_command(
 
     \b
     Examples:
-      seriatim journal report my-journal
-      seriatim journal report my-journal --zone America/New_York --csv
+      seriatim journal report my-venue/journal
+      seriatim journal report my-venue/journal --zone America/New_York --csv
     """
     if as_csv and as_json:
         raise click.UsageError("--csv and --json are different formats; give only one")

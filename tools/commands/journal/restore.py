@@ -85,10 +85,10 @@ def restore_command(
 
     \b
     Examples:
-      seriatim journal restore my-copy my-journal
-      seriatim journal restore my-copy my-journal --halt
-      seriatim journal restore my-archive my-journal --keep 20
-      seriatim journal restore my-journal my-journal --before 4711
+      seriatim journal restore my-copy my-venue/journal
+      seriatim journal restore my-copy my-venue/journal --halt
+      seriatim journal restore my-archive my-venue/journal --keep 20
+      seriatim journal restore my-venue/journal my-venue/journal --before 4711
     """
     from seriatim.sequencer.recovery.generation import trading_notice  # noqa: PLC0415 - loads the engine
 

@@ -43,7 +43,7 @@ def backup_command(folder: Path, target: Path, salvage: bool, as_json: bool) -> 
 
     \b
     Examples:
-      seriatim journal backup my-journal my-copy
+      seriatim journal backup my-venue/journal my-copy
       seriatim journal state my-copy
     """
     from seriatim.sequencer.recovery import snapshot_store  # noqa: PLC0415 - loads the engine
@@ -89,15 +89,16 @@ def truncate_command(
 ) -> None:
     """Remove the oldest segments of JOURNAL that are no longer needed.
 
-    The node may be running; `seriatim node --keep` does the same automatically. A segment is kept if it comes after the
+    The node may be running; `keep` in venue.toml does the same automatically. A segment is kept if it comes after the
     third newest snapshot, if a recorder, publisher or member has not read it yet, or if no event log holds it. The
     output gives the reason why no more could be removed.
 
     \b
     Examples:
-      seriatim journal truncate my-journal --keep 20
-      seriatim journal truncate my-journal --keep-days 30 --archive my-archive
-      seriatim journal truncate my-journal --release recorder-1a2b3c4d
+      seriatim journal truncate my-venue/journal --keep 20
+      seriatim journal truncate my-venue/journal --keep-days 30 \\
+          --archive my-archive
+      seriatim journal truncate my-venue/journal --release recorder-1a2b3c4d
     """
     from seriatim.recorder.truncation.truncate import truncate  # noqa: PLC0415 - nothing else here reads event logs
 

@@ -36,8 +36,8 @@ def seal_command(folder: Path, path: Path | None, signing_key: Path, key_file: P
     \b
     Examples:
       seriatim keygen --seal seal.key
-      seriatim journal seal my-journal monday.seal --signing-key seal.key
-      seriatim journal verify my-journal --seal monday.seal \\
+      seriatim journal seal my-venue/journal monday.seal --signing-key seal.key
+      seriatim journal verify my-venue/journal --seal monday.seal \\
           --public-key seal.key.pub
     """
     from seriatim.dataset.seal.keys import read_signing_key, write_new  # noqa: PLC0415 - loads the engine

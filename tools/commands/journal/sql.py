@@ -49,10 +49,10 @@ def sql_command(
 
     \b
     Examples:
-      seriatim journal sql my-journal "DESCRIBE trades"
-      seriatim journal sql my-journal "SELECT sum(quantity) FROM trades"
-      seriatim journal sql my-journal "FROM trades" --since 10:15 --csv
-      seriatim journal sql my-journal "FROM quotes" --parquet quotes.parquet
+      seriatim journal sql my-venue/journal "DESCRIBE trades"
+      seriatim journal sql my-venue/journal "SELECT sum(quantity) FROM trades"
+      seriatim journal sql my-venue/journal "FROM trades" --since 10:15 --csv
+      seriatim journal sql my-venue/journal "FROM quotes" --parquet quotes.parquet
     """
     check_usage(query, parquet, as_csv=as_csv, verbatim=verbatim, as_json=as_json)
     with optional_extra("query"):

@@ -36,8 +36,8 @@ def verify_command(
 
     \b
     Examples:
-      seriatim journal verify my-journal
-      seriatim journal verify my-journal --json
+      seriatim journal verify my-venue/journal
+      seriatim journal verify my-venue/journal --json
     """
     if (seal is None) != (public_key is None) or (archive is not None and seal is None):
         raise click.UsageError("--seal and --public-key require each other, and --archive requires both")

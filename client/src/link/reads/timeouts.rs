@@ -100,7 +100,8 @@ impl<T: Transport> Link<T> {
 }
 
 fn missing_recorder(what: &str, problem: &str) -> ReadError {
-    ReadError::NoRecorder(format!("a recorder is needed for {what}, but {problem}. Start one: seriatim recorder"))
+    let remedy = "Start one with `seriatim up`, or beside a separate node with `seriatim recorder`";
+    ReadError::NoRecorder(format!("a recorder is needed for {what}, but {problem}. {remedy}"))
 }
 
 /// Returns the error of a query whose user the node has refused, as a recorder would.
