@@ -72,41 +72,61 @@ nav:
       - guides/failover-drill.md
       - guides/aeron.md
   - Operations:
-      - operations/running.md
-      - operations/venue-file.md
-      - operations/cluster.md
-      - operations/network.md
-      - operations/membership.md
-      - operations/growing.md
-      - operations/disaster-recovery.md
-      - operations/administration.md
-      - operations/calendars.md
-      - operations/security.md
-      - operations/settings.md
-      - operations/reloading.md
-      - operations/certificates.md
-      - operations/journal.md
-      - operations/retention.md
-      - operations/services.md
-      - operations/clocks.md
-      - operations/snapshots.md
-      - operations/upgrading.md
+      - Set up:
+          - operations/running.md
+          - operations/venue-file.md
+          - operations/cluster.md
+          - operations/growing.md
+          - operations/security.md
+          - operations/network.md
+          - operations/sizing.md
+      - Day to day:
+          - operations/administration.md
+          - operations/calendars.md
+          - operations/reloading.md
+          - operations/settings.md
+          - operations/services.md
+          - operations/journal.md
+          - operations/retention.md
+          - operations/snapshots.md
+          - operations/certificates.md
+          - operations/upgrading.md
+      - When something fails:
+          - operations/troubleshooting.md
+          - operations/membership.md
+          - operations/disaster-recovery.md
+          - operations/clocks.md
   - Reference:
       - reference/commands.md
       - reference/python-api.md
-      - reference/fix-messages.md
       - reference/reject-reasons.md
       - reference/engine-limits.md
+      - reference/amendments.md
+      - reference/python-client.md
+      - reference/java-client.md
+      - reference/fix-gateway.md
+      - reference/fix-messages.md
+      - reference/http-gateway.md
       - reference/http.md
+      - reference/market-data.md
+      - reference/recorder.md
+      - reference/sinks.md
+      - reference/moments.md
+      - reference/importing.md
+      - reference/backtests.md
+      - reference/simulator.md
       - reference/protocol.md
       - reference/rows.md
       - reference/tables.md
       - reference/codecs.md
+      - reference/settings.md
+      - reference/access.md
+      - reference/storage.md
+      - reference/supervisor.md
       - reference/cluster.md
       - reference/certificates.md
       - reference/member-errors.md
       - reference/separate-processes.md
-      - reference/separate-recovery.md
       - reference/services.md
       - reference/performance.md
       - reference/network.md
@@ -114,6 +134,7 @@ nav:
   - Internals:
       - internals/source-tree.md
       - internals/contributing.md
+      - internals/extending.md
       - internals/dependencies.md
       - internals/follower.md
       - internals/cluster-settings.md

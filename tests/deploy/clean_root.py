@@ -23,7 +23,7 @@ ExecStart=/bin/bash /runner
 RUNNER = "bash -e /script >/output 2>&1; echo $? >/code; systemctl poweroff\n"
 BOOT_TIMEOUT_S = 3_600
 """Includes compiling, possibly on a busy machine."""
-SERVICES = "seriatim-driver seriatim-node seriatim-recorder seriatim-marketdata seriatim-metrics"
+RESTART = "systemctl restart seriatim-host\nsystemctl is-active seriatim-host\n"
 
 
 def boot(folder: Path, script: str) -> None:
@@ -49,8 +49,8 @@ def main() -> None:
         files = subprocess.check_output(["git", "archive", "--prefix=source/", "HEAD"], cwd=ROOT)
         subprocess.run(["tar", "--extract"], cwd=folder, input=files, check=True)
         page = (ROOT / "docs/operations/running.md").read_text()
-        install, check = [block[2] for block in BLOCK.finditer(page) if block[1] == "bash"][:2]
-        boot(folder, f"{install}\n{check}\nsystemctl restart seriatim.target\nsystemctl is-active {SERVICES}\n")
+        install, single_node, start = [block[2] for block in BLOCK.finditer(page) if block[1] == "bash"][:3]
+        boot(folder, install + single_node + start + RESTART)
 
 
 if __name__ == "__main__":

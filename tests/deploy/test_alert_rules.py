@@ -157,6 +157,11 @@ def test_every_alert_has_a_fault_that_raises_it():
     assert tested == set(re.findall(r"alert: (\w+)", ALERTS.read_text()))
 
 
+def test_every_alert_is_on_the_troubleshooting_page():
+    page = (DEPLOY.parent / "docs/operations/troubleshooting.md").read_text()
+    assert [alert for alert in re.findall(r"alert: (\w+)", ALERTS.read_text()) if f"`{alert}`" not in page] == []
+
+
 @pytest.mark.system
 @needs_promtool
 @pytest.mark.parametrize(("scrape_s", "evaluation_s"), [(5, 30), (60, 15), (60, 59)])

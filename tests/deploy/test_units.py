@@ -67,9 +67,6 @@ def test_with_the_cluster_s_options_the_units_run_the_commands_of_the_manual():
         expanded = re.sub(r"\$(\w+)", lambda variable: options.get(variable[1], ""), texts)
         return [" ".join(line.split()) for line in re.findall(r"^ExecStart=(.*)$", expanded, re.MULTILINE)]
 
-    for page, units in (
-        ("reference/separate-processes", ("driver", "member", "recorder", "marketdata")),
-        ("reference/separate-recovery", ("standby", "recorder")),
-    ):
-        manual = re.sub(r"\S+/journal", "journal", pages()[page].read_text())
+    manual = re.sub(r"\S+/journal", "journal", pages()["reference/separate-processes"].read_text())
+    for units in (("driver", "member", "recorder", "marketdata"), ("standby", "recorder")):
         assert "\n".join(commands(*units)) in manual

@@ -113,9 +113,7 @@ class Operator(Reader):
             self._run_to_completion(["bash", "-c", line])
         elif args[0] in self.venue.processes:
             self.restart(self.venue.processes[args[0]], args + ["--external-driver"] * (args[0] == "node"))
-        elif args[0] == "up":  # another venue
-            super()._run_shell_line(line)
-        else:
+        elif args[0] != "up":  # the drill's venue stands in for that one
             output_of(*args)
 
     def restart(self, process: SupervisedProcess, args: list[str]) -> None:

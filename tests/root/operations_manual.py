@@ -4,35 +4,42 @@ import re
 import textwrap
 from collections.abc import Collection, Iterator
 
-from page_reader import BLOCK, pages
+import click
+from page_reader import BLOCK, SLOW_COMMANDS, blocks, pages
+
+from seriatim.tools.main import cli
+
+Section = tuple[str, str]
+"""A page and a heading."""
 
 SECTIONS = {
     (name.partition("/")[2], section.partition("\n")[0].removeprefix("# ")): section
     for name, path in pages().items()
-    if name.startswith(("operations/", "reference/separate-"))
+    if name.startswith(("operations/", "reference/separate-processes", "reference/storage"))
     for section in re.split(r"^#{2,4} ", path.read_text(), flags=re.MULTILINE)
 }
 """The text of each section, by page and heading."""
 
-OWN_TESTS = {
-    "calendars",
-    "venue-file",
-    "reloading",
-    "cluster",
-    "membership",
-    "growing",
-    "disaster-recovery",
-    "clocks",
-    "services",
-    "separate-processes",
-    "separate-recovery",
-}
-"""The pages that have their own tests; test_procedures.py covers the rest."""
+
+def sections_of(page: str, *headings: str) -> set[Section]:
+    """The sections with these headings, or else all of the page's."""
+    found = {(page, heading) for heading in headings} or {section for section in SECTIONS if section[0] == page}
+    assert found
+    assert found <= SECTIONS.keys()
+    return found
+
+
+CLUSTER = sections_of("cluster") | sections_of("membership")
+CLUSTER |= sections_of("separate-processes", "Create", "Start", "Add or replace a member")
+RECOVERY = sections_of("separate-processes", "Grow", "Add a standby", "Recover")
+HOST_RECOVERY = sections_of("growing") | sections_of("disaster-recovery")
+CLOCKS = sections_of("clocks") | sections_of("separate-processes", "Undo a time jump")
+RELOADS = sections_of("reloading")
+SINGLE_NODE = SECTIONS.keys() - CLUSTER - RECOVERY - HOST_RECOVERY - CLOCKS - RELOADS
+"""Each of these sets of sections has its own test."""
 
 PROGRAMS = "seriatim|systemctl|docker|runuser|chmod|chown|install|cp|mv|rm|ln|kill|pip|prlimit|sysctl|cpupower"
 QUOTED_COMMAND = re.compile(rf"(?:{PROGRAMS}) .*")
-COMMAND_NAME = re.compile(r"seriatim( (admin|journal|cluster|drill|bench|gateway|service))?( user)? [a-z]+")
-"""A command without operands or options, which a sentence only mentions."""
 INDENTED_BLOCK = re.compile(r"^    ```\w+\n.*?^    ```$", re.DOTALL | re.MULTILINE)
 """A block within a numbered step."""
 STEP = re.compile(r"^\d+\. ", re.MULTILINE)
@@ -44,19 +51,39 @@ def shell_lines(text: str) -> Iterator[str]:
     return filter(None, lines)
 
 
-GUIDE = [list(shell_lines(text)) for _, text in BLOCK.findall(SECTIONS["cluster", "Three hosts"])]
-"""The commands for the first host, for each other host, and for any host."""
+def commands_of(page: str, heading: str) -> list[list[str]]:
+    """The commands of each of a section's `bash` blocks."""
+    return [list(shell_lines(text)) for language, text in BLOCK.findall(SECTIONS[page, heading]) if language == "bash"]
+
+
+def outputs_of(page: str, heading: str) -> list[list[str]]:
+    """The lines of each output that a section shows."""
+    return [text.splitlines() for language, text in BLOCK.findall(SECTIONS[page, heading]) if language == "text"]
+
+
+def lines_of(*sections: Section) -> list[str]:
+    return [line for section in sections for block in commands_of(*section) for line in block]
+
+
+def examples() -> Iterator[str]:
+    """The instructions that test_page_examples.py runs, in a venue under `seriatim up`."""
+    for block in (block for section in SECTIONS.values() for block in blocks(section)):
+        if block.language == "sh":
+            yield from (line for line in shell_lines(block.text) if line.split()[1] not in SLOW_COMMANDS)
+        else:
+            yield block.text
+
+
+EXAMPLES = set(examples())
 
 TESTED_ELSEWHERE = {
-    "seriatim cluster rotate-authority my-venue": (
+    "seriatim cluster rotate-authority venue": (
         "cluster/test_certificate_changes.py::test_rotations_keep_the_leader_and_nodes_that_were_down_rejoin"
     ),
     **dict.fromkeys(
-        (line for block in GUIDE for line in block),
-        "root/test_three_hosts.py::test_three_hosts_behind_firewalls_trade_after_two_commands_each",
-    ),
-    "seriatim up my-venue --keep 20 --keep-days 30 --archive my-archive": (
-        "tools/test_up.py::test_a_venue_trades_survives_a_node_crash_and_leaves_nothing_running"
+        lines_of(("cluster", "Three hosts"), ("cluster", "Admit clients"), ("membership", "Replace a member"))
+        + lines_of(("journal", "On a cluster")),
+        "root/test_three_hosts.py::test_three_hosts_behind_firewalls_are_set_up_replaced_and_restored",
     ),
     "seriatim up my-cluster --nodes 3": (
         "tools/test_up.py::test_a_cluster_trades_restarts_its_killed_leader_and_continues_in_the_next_run"
@@ -76,29 +103,19 @@ TESTED_ELSEWHERE = {
     "seriatim bench path --nodes 3": (
         "tools/test_cluster_demo.py::test_the_path_benchmark_measures_a_cluster_beside_one_node"
     ),
-    **{
-        f"seriatim cluster {command}": (
-            "cluster/test_hosts.py::test_a_standby_joins_and_a_member_that_lost_its_disk_is_replaced"
-        )
-        for command in ("token cluster.toml", "join venue TOKEN", "join venue TOKEN --replace 3")
-    },
     **dict.fromkeys(
-        (f"seriatim admin settings {command}" for command in ("show", "diff venue.toml", "apply venue.toml")),
-        "tools/admin/test_settings.py::test_a_conflict_is_reported_everywhere_until_apply_decides",
-    ),
-    **dict.fromkeys(
-        ("seriatim admin funds show", *shell_lines(BLOCK.findall(SECTIONS["security", "Reused names"])[0][1])),
+        lines_of(("security", "Reused names")),
         "gateways/test_reused_names.py::test_one_command_enables_the_owners_that_a_restore_without_records_has_locked",
     ),
-    "seriatim service retire NAME": (
-        "tools/test_service_commands.py::test_a_service_is_retired_and_admitted_by_its_name_and_user"
+    **dict.fromkeys(
+        ("seriatim service retire tally", "seriatim service admit totals"),
+        "tools/test_service_commands.py::test_a_service_is_retired_and_admitted_by_its_name_and_user",
     ),
-    BLOCK.findall(SECTIONS["security", "Rights per topic"])[0][1]: (
-        "cluster/test_topic_settings.py::test_a_command_that_withdraws_the_role_deletes_the_lists_also_from_a_file"
+    "seriatim service skip tally 4711": "tools/test_service_commands.py::test_only_the_failed_input_is_skipped",
+    "seriatim service rename tally totals": (
+        "tools/test_service_commands.py::test_a_service_is_renamed_by_any_of_its_names"
     ),
-    "seriatim doctor my-venue": (
-        "tools/test_doctor.py::test_a_single_node_is_checked_before_its_start_and_while_it_runs"
-    ),
+    "seriatim doctor venue": ("tools/test_doctor.py::test_a_single_node_is_checked_before_its_start_and_while_it_runs"),
     "seriatim doctor 10.0.0.1 --key-file operator.key": (
         "cluster/test_doctor.py::test_a_laptop_checks_every_host_and_path_without_disturbing_them"
     ),
@@ -121,30 +138,36 @@ TESTED_ELSEWHERE = {
     "seriatim admin fix-session disconnect DESK": (
         "gateways/fix/test_sessions.py::test_an_operator_lists_disconnects_and_renumbers_a_session"
     ),
-    **{
-        f"seriatim admin {command}": (
-            "root/test_reload_procedures.py::test_each_change_is_made_on_three_members_and_disturbs_nobody_else"
-        )
-        for command in ("reload", "api-key remove bot", "fix-client remove ACME", "operator-key revoke-old")
-    },
+    **dict.fromkeys(
+        ("seriatim admin api-key remove bot", "seriatim admin fix-client remove ACME"),
+        "root/test_reload_procedures.py::test_each_change_is_made_on_three_members_and_disturbs_nobody_else",
+    ),
 }
 """Maps each command that needs its own venue or journal to the test that runs an equivalent command."""
 
 CHANGES_THE_MACHINE = {
-    *shell_lines(BLOCK.findall(SECTIONS["running", "With systemd"])[0][1]),  # tests/deploy/clean_root.py runs these
+    *lines_of(*sections_of("running", "With systemd", "A single node", "Start and stop")),
+    *lines_of(("separate-processes", "Units"), ("network", "Listening addresses")),
     "ln -sfT member-2/journal /var/lib/seriatim/journal",
     "install -D --mode 644 --backup deploy/cluster/options /etc/seriatim/options",
     "systemctl enable --now seriatim.target seriatim-{driver,member,recorder,marketdata,metrics}",
-    "systemctl enable --now seriatim.target seriatim-host",
-    "systemctl reload",
+    *(f"systemctl {action} seriatim-host" for action in ("start", "stop", "reload")),
     "docker compose --file deploy/compose.cluster.yaml up --build",
     "docker compose --file deploy/compose.yaml up --build",
     "docker compose --file deploy/compose.yaml logs venue",
     "cpupower idle-set --disable-by-latency 10",
     "sysctl net.core.rmem_max=2097152",
-    *shell_lines(BLOCK.findall(SECTIONS["network", "Listening addresses"])[0][1]),
 }
 """Commands that need systemd, Docker or kernel settings. tests/deploy checks the units and the Compose file."""
+
+
+def is_command_name(text: str) -> bool:
+    """True for a `seriatim` command without operands or options, which a sentence only mentions."""
+    program, *words = text.split()
+    command: click.Command | None = cli
+    for word in words:
+        command = command.get_command(click.Context(command), word) if isinstance(command, click.Group) else None
+    return program == "seriatim" and command is not None
 
 
 def instructions(section: str) -> list[str]:
@@ -156,28 +179,20 @@ def instructions(section: str) -> list[str]:
             found += shell_lines(text) if language in ("sh", "bash") else [text]
     prose = BLOCK.sub("", section)
     quoted = re.findall("`([^`]+)`", " ".join(prose.split()))
-    found += [text for text in quoted if QUOTED_COMMAND.fullmatch(text) and not COMMAND_NAME.fullmatch(text)]
+    found += [text for text in quoted if QUOTED_COMMAND.fullmatch(text) and not is_command_name(text)]
     if steps := STEP.findall(prose):
         found.append(f"{len(steps)} steps")
     return found
 
 
 def unfollowed(
-    followed: set[tuple[tuple[str, str], str]],
-    *,
-    of_cluster: bool,
-    pages: Collection[str] = ("cluster",),
-    exempt: Collection[str] = TESTED_ELSEWHERE,
-) -> list[tuple[tuple[str, str], str]]:
-    """Return the instructions that are not in `followed`, `exempt` or `CHANGES_THE_MACHINE`.
-
-    With `of_cluster` only `pages` are searched; otherwise all pages except `OWN_TESTS`.
-    """
+    followed: set[tuple[Section, str]], sections: Collection[Section], exempt: Collection[str] = ()
+) -> list[tuple[Section, str]]:
+    """Return the instructions of `sections` that are neither in `followed` or `exempt`, nor run by another test."""
+    elsewhere = {*exempt, *EXAMPLES, *TESTED_ELSEWHERE, *CHANGES_THE_MACHINE}
     return [
-        (section_key, instruction)
-        for section_key, section in SECTIONS.items()
-        for instruction in instructions(section)
-        if (section_key[0] in pages if of_cluster else section_key[0] not in OWN_TESTS)
-        and (section_key, instruction) not in followed
-        and instruction not in (*exempt, *CHANGES_THE_MACHINE)
+        (section, instruction)
+        for section in sorted(sections)
+        for instruction in instructions(SECTIONS[section])
+        if (section, instruction) not in followed and instruction not in elsewhere
     ]

@@ -6,20 +6,20 @@ The clients, gateways and sinks of `seriatim drill years` trade before the jump,
 import json
 import os
 import re
-import shlex
 import shutil
 import subprocess
 import time
+import tomllib
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from unittest.mock import patch
 
 import pytest
+from growing_venue import FILE, HOME, GrowingVenue, Machine, grow, local, start_learners, stop_clients
+from manual_hosts import follow
 from manual_operator import Operator
-from operations_manual import SECTIONS, instructions, unfollowed
-from test_host_recovery import follow
-from test_recovery_procedures import FILE, HOME, GrowingVenue, Machine, grow, local, start_learners, stop_clients
+from operations_manual import CLOCKS, SECTIONS, instructions, unfollowed
 
 from seriatim import Client
 from seriatim.engine import NewOrder, Side, TimeInForce
@@ -106,11 +106,12 @@ def cut(operator: Operator, commands: list[str], order_id: int) -> None:
 
 
 def limit_the_jump(operator: Operator, venue: GrowingVenue) -> None:
-    (line,) = operator.read("clocks", "Limit the jump")
+    (venue_file,) = operator.read("clocks", "Limit the jump")
+    limit_s = tomllib.loads(venue_file)["node"]["max-time-jump"]
     with operator.at_noon():
         order_id = order_until_tomorrow(venue)
         stop_all(operator, venue)
-        node = SupervisedProcess(shlex.split(operator.follow(line))[1:])
+        node = SupervisedProcess(["node", "journal", "--max-time-jump", str(limit_s)])
         with wrong_clocks(node), pytest.raises(NodeFailed, match="30 days"), node:
             pass
         venue.start()
@@ -126,7 +127,7 @@ def undo_on_a_single_node(operator: Operator, venue: GrowingVenue, kept: History
 
 
 def undo_on_a_cluster(operator: Operator, venue: GrowingVenue, kept: History, order_id: int) -> None:
-    make, move, *commands, steps = operator.read("separate-recovery", "Undo a time jump")
+    make, move, *commands, steps = operator.read("separate-processes", "Undo a time jump")
     operator.follow(steps)
     edits = re.findall(r"(\w+-timeout-ms = )(\d+)", FILE.read_text())
     with operator.drill.replacing_journal(kept):
@@ -136,7 +137,7 @@ def undo_on_a_cluster(operator: Operator, venue: GrowingVenue, kept: History, or
         for path in ("ca.key", "journal", "journal-public", *(machine.folder for machine in venue.others)):
             shutil.move(path, "discarded")
         cut(operator, commands, order_id)
-        output_of(*local(operator.read("separate-recovery", "Grow")[0]))
+        output_of(*local(operator.read("separate-processes", "Grow")[0]))
     for setting, value in edits:
         FILE.write_text(re.sub(rf"{setting}\d+", setting + value, FILE.read_text()))
     venue.run_first_member(Machine(operator, HOME, venue.aeron_dir), take_back=True)
@@ -162,7 +163,7 @@ def test_expired_orders_return_and_every_client_and_sink_continues_when_a_jump_i
                 assert order_until_tomorrow(venue) > order_id
             assert order_id in operator.drill.oracle.catch_up().orders
             assert all(trader.notices.pop("restore") for trader in operator.drill.traders)
-    assert unfollowed(operator.followed, of_cluster=True, pages=("clocks",), exempt=ON_A_HOST) == []
+    assert unfollowed(operator.followed, CLOCKS, exempt=ON_A_HOST) == []
 
 
 @pytest.mark.timeout(600)

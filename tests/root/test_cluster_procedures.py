@@ -16,8 +16,7 @@ from unittest.mock import patch
 
 import pytest
 from manual_operator import POISON, Operator, command_line
-from operations_manual import unfollowed
-from page_reader import pages
+from operations_manual import CLUSTER, unfollowed
 
 from seriatim.auth.keys import read_key
 from seriatim.cluster.clients import venue_config
@@ -39,6 +38,8 @@ NETWORK = "10.0.0.", "127.0.31."
 IDS = 1, 2, 3
 KEY = "--key-file", "operator.key"
 OLD_LOGIC = ["--logic-version", "6"]
+HERE = " venue", " ."
+"""The current directory is that of member 2's machine."""
 
 
 class Machine:
@@ -130,7 +131,7 @@ def rolling_upgrade(operator: Operator, venue: ClusterVenue) -> None:
     """A member with `--logic-version` stands in for the previous release."""
     with operator.under_load():
         operator.type(operator.read("separate-processes", "Start")[-1], f"--timeout {TIMEOUT_S}")
-        operator.type(*operator.read("cluster", "Watch"), f"--timeout {TIMEOUT_S}")
+        operator.type(*operator.read("cluster", "Watch"), f"--timeout {TIMEOUT_S}", HERE)
         output_of("journal", "backup", venue.journal, "before-upgrade")
         operator.read("cluster", "Stop and restart")
         operator.follow("3 steps")
@@ -146,7 +147,7 @@ def rolling_upgrade(operator: Operator, venue: ClusterVenue) -> None:
             assert process.terminate(TIMEOUT_S)
         venue.start()
         command, steps = operator.read("membership", "Upgrade")
-        operator.type(command, f"--timeout {TIMEOUT_S}")
+        operator.type(command, f"--timeout {TIMEOUT_S}", HERE)
         operator.follow(steps)
         assert settled_status(venue)["logic_version"] == 9
 
@@ -207,25 +208,25 @@ def lose_a_member(operator: Operator, venue: ClusterVenue) -> None:
 def replace_the_lost_member(operator: Operator, venue: ClusterVenue) -> None:
     with operator.under_load():
         shutil.copy("venue/ca.key", ".")
-        run_from_the_reference("replace")
+        change_members(operator, "replace")
         start_new_member(operator, venue, 4)
-        operator.type(*operator.read("membership", "Transfer the leadership"), f"--timeout {TIMEOUT_S}")
+        operator.type(*operator.read("membership", "Transfer the leadership"), f"--timeout {TIMEOUT_S}", HERE)
 
 
 def move_a_member(operator: Operator, venue: ClusterVenue) -> None:
     with operator.under_load():
         for command in operator.read("membership", "From another machine"):
             operator.type(command, replacing=NETWORK)
-        run_from_the_reference("add")
+        change_members(operator, "add")
         start_new_member(operator, venue, 5)
-        operator.type(*operator.read("membership", "Remove a member"), f"--timeout {TIMEOUT_S}")
+        operator.type(*operator.read("membership", "Remove a member"), f"--timeout {TIMEOUT_S}", HERE)
         lose(venue, 1)
         assert settled_status(venue)["voters"] == [2, 4, 5]
 
 
-def run_from_the_reference(command: str) -> None:
-    (line,) = re.findall(f"^seriatim (cluster {command} .*)", pages()["reference/cluster"].read_text(), re.MULTILINE)
-    output_of(*line.replace(*NETWORK).split(), "--timeout", TIMEOUT_S)
+def change_members(operator: Operator, command: str) -> None:
+    (line,) = (line for line in operator.read("separate-processes", "Add or replace a member") if command in line)
+    operator.type(line, f"--timeout {TIMEOUT_S}", NETWORK)
 
 
 def start_new_member(operator: Operator, venue: ClusterVenue, member: int) -> None:
@@ -250,4 +251,4 @@ def test_every_client_and_sink_continues_after_a_procedure_on_a_cluster(tmp_path
         repairs = rolling_upgrade, repair_a_segment, skip_a_poison_command
         for procedure in (*repairs, lose_a_member, replace_the_lost_member, move_a_member):
             procedure(operator, venue)
-    assert unfollowed(operator.followed, of_cluster=True, pages=("cluster", "membership", "separate-processes")) == []
+    assert unfollowed(operator.followed, CLUSTER) == []

@@ -2,14 +2,13 @@
 
 import json
 import re
-import shlex
 import shutil
-from contextlib import chdir
 from pathlib import Path
-from unittest.mock import patch
 
 import pytest
-from operations_manual import SECTIONS, instructions
+from manual_hosts import follow
+from operations_manual import SECTIONS, instructions, outputs_of
+from page_reader import check_excerpt
 
 from seriatim import Client
 from seriatim.cluster.clients import venue_config
@@ -18,8 +17,8 @@ from seriatim.cluster.settings.store import SettingsStore
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.venue.supervisor.cluster import SupervisedCluster
 from tests.bus.bus_help import SMALL_SEGMENTS
+from tests.cluster.conversions import crash_at_each_step, run_node
 from tests.cluster.hosts import Host, Hosts, request, trade
-from tests.cluster.test_from_journal import crash_at_each_step, run_node
 from tests.command_line import error_of, output_of, run_process
 from tests.waiting import TIMEOUT_S, wait_for
 
@@ -29,18 +28,11 @@ pytestmark = [pytest.mark.system, pytest.mark.timeout(600)]
 def lines_of(name: str) -> list[str]:
     """All instructions of a page, except the one that `Host.start` runs."""
     lines = (line for (page, _), text in SECTIONS.items() if page == name for line in instructions(text))
-    return [line for line in lines if line != "seriatim up venue"]
+    return [line for line in lines if not line.startswith("seriatim up ")]
 
 
 (CREATE,) = lines_of("growing")
 JOIN, STATUS, DRY_RUN, RECOVER, RESUME, _STEPS = lines_of("disaster-recovery")
-
-
-def follow(host: Host, line: str, *options: str) -> str:
-    """Run a line of the manual in a host's directory."""
-    host.folder.mkdir(exist_ok=True)
-    with chdir(host.folder), patch.dict("os.environ", AERON_DIR=host.aeron_dir):
-        return output_of(*shlex.split(line.replace(" venue", " .").replace("10.0.0.1", "127.0.0.1"))[1:], *options)
 
 
 def grow(hosts: Hosts, host: Host) -> None:
@@ -79,7 +71,8 @@ def test_a_node_grows_its_standby_is_promoted_and_a_backup_outlives_them(tmp_pat
         first.run("admin", "api-key", "remove", "first")
         revision = SettingsStore(journal).read().revision
         wait_for(lambda: journal_end(standby.folder / "journal") >= revision)
-        assert "101" in follow(standby, STATUS)
+        wait_for(lambda: "101 is copying" in follow(standby, STATUS))
+        check_excerpt(*outputs_of("disaster-recovery", "Watch a standby"), follow(standby, STATUS))
         output_of("journal", "backup", journal, tmp_path / "copy")
         first.kill()
 

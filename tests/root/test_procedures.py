@@ -2,7 +2,7 @@
 
 They share the venue of `seriatim drill years`. After each, the FIX, HTTP and Python clients trade again, and their
 positions, the three stores and the public book must equal the journal's. Stopping and starting the venue's processes
-stands in for `systemctl`.
+stands in for `seriatim up` and `systemctl`; test_page_examples.py runs the pages' examples under `seriatim up` itself.
 """
 
 import os
@@ -14,12 +14,12 @@ from unittest.mock import patch
 
 import pytest
 from manual_operator import POISON, Operator
-from operations_manual import CHANGES_THE_MACHINE, SECTIONS, TESTED_ELSEWHERE, instructions, unfollowed
+from operations_manual import CHANGES_THE_MACHINE, SECTIONS, SINGLE_NODE, TESTED_ELSEWHERE, instructions, unfollowed
 from page_reader import ROOT
 
 from seriatim import Client, ClientConfig
 from seriatim.auth.keys import read_key
-from seriatim.engine import NewOrder, Side
+from seriatim.engine import EventKind, NewOrder, Side
 from seriatim.journal.format.layout import scan, segment_path
 from seriatim.journal.storage.bounds import journal_start
 from seriatim.tools.drill.years.oracle import OpenOrder
@@ -34,6 +34,7 @@ from tests.waiting import TIMEOUT_S
 pytestmark = pytest.mark.system
 
 OLD_LOGIC = ["--logic-version", "6"]
+KEY = "--key-file", "my-venue/operator.key"
 
 
 def upgrade(operator: Operator) -> None:
@@ -43,8 +44,8 @@ def upgrade(operator: Operator) -> None:
         operator.follow("5 steps")
         operator.read("upgrading", "Upgrading")
         operator.follow("3 steps")
-        output_of("journal", "backup", "my-journal", "before-upgrade")
-        operator.follow("systemctl restart seriatim.target")
+        output_of("journal", "backup", "my-venue/journal", "before-upgrade")
+        operator.follow("systemctl restart seriatim-host")
         operator.venue.stop()
         del operator.venue.node.command[-len(OLD_LOGIC) :]
         operator.venue.start()
@@ -63,8 +64,8 @@ def inspect(operator: Operator) -> None:
 
 def set_retention(operator: Operator) -> None:
     with operator.at_noon():
-        operator.run_section("retention", "Retention")
-        operator.run_section("journal", "Truncate")
+        operator.run_section("separate-processes", "A single node")
+        operator.run_section("retention", "Truncate once")
 
 
 def administer(operator: Operator) -> None:
@@ -80,7 +81,7 @@ def administer(operator: Operator) -> None:
         tenant_session = history.session_by_account[1]
         operator.type("seriatim admin user kill --of-session 7", replacing=("7", tenant_session))
         operator.read("administration", "Current settings")
-        operator.type("seriatim admin show my-journal")
+        operator.type("seriatim admin show my-venue/journal")
         for undo in (
             *("instrument rules 1 --none", "instrument schedule 1 --clear", "halt 1 --resume"),
             *("instrument phase 1 continuous", "limits set session 7 --none", "session release 7"),
@@ -88,27 +89,26 @@ def administer(operator: Operator) -> None:
             f"user release --of-session {tenant_session}",
         ):
             output_of("admin", *undo.split())
-        for line in operator.read("running", "With systemd"):
+        for line in operator.read("running", "Start and stop"):
             if line.startswith("runuser"):
                 operator.type(line, replacing=("runuser -u seriatim -- ", ""))
 
 
 def back_up_and_restore(operator: Operator) -> None:
-    *back_up, restore = operator.read("journal", "Back up and restore")
     with operator.at_noon():
-        for line in back_up:
-            operator.type(line)
+        operator.run_section("journal", "Back up")
         backed_up = operator.drill.oracle.catch_up().copy()
     noticed = operator.restores_noticed()
     with operator.at_noon():
-        operator.read("running", "With systemd")
+        operator.read("separate-processes", "Units")
         operator.follow("systemctl stop seriatim.target seriatim-driver")
         operator.venue.stop()
-        operator.read("journal", "Back up and restore")
+        restore, *_, show_end = operator.read("journal", "Restore")
+        operator.type(show_end)
         with operator.drill.replacing_journal(backed_up):
-            operator.type(restore)
+            operator.type(restore, replacing=(" --halt", ""))  # the first node then opens the generation
         operator.drill.expect_notice("restore")
-        operator.read("running", "With systemd")
+        operator.read("separate-processes", "Units")
         operator.follow("systemctl start seriatim.target")
         operator.venue.start(take_back=True)
     assert operator.restores_noticed() == [count + 1 for count in noticed]
@@ -119,17 +119,18 @@ def tune(operator: Operator) -> None:
     with operator.at_noon():
         operator.read("running", "Tuning")
         operator.type("seriatim bench journal commit DIR", "--rounds 2", replacing=("DIR", "."))
-        operator.type("seriatim node --core N", "my-journal", replacing=("N", max(os.sched_getaffinity(0))))
-        operator.read("journal", "Disk usage")
-        operator.type("seriatim node --segment-mib 16", "my-journal")
+        for option in (("--core", str(max(os.sched_getaffinity(0)))), ("--segment-mib", "16")):
+            operator.restart(node, ["node", "my-venue/journal", "--external-driver", *option])
         resource.prlimit(popen(node).pid, resource.RLIMIT_FSIZE, (64 << 20, resource.RLIM_INFINITY))
-        operator.read("journal", "Failures")
+        operator.read("storage", "Failures")
         operator.type("prlimit --fsize=unlimited --pid PID", replacing=("PID", popen(node).pid))
         assert resource.prlimit(popen(node).pid, resource.RLIMIT_FSIZE)[0] == resource.RLIM_INFINITY
-        operator.read("journal", "Permissions")
-        operator.type("install -d -m 2750 -g backup my-journal", replacing=("backup", os.getgid()))
-        operator.type("chmod -R g+rX my-journal")
-        operator.read("running", "With systemd")
+        operator.read("storage", "Permissions")
+        operator.type("install -d -m 2750 -g backup my-venue/journal", replacing=("backup", os.getgid()))
+        operator.type("chmod -R g+rX my-venue/journal")
+        operator.read("running", "Start and stop")
+        operator.follow("systemctl restart seriatim-host")
+        operator.read("separate-processes", "Units")
         operator.follow("systemctl restart seriatim-node")
         node.stop()
         node.start()
@@ -145,7 +146,6 @@ def salvage(operator: Operator) -> None:
             segment_path(journal, scan(journal).segments[0]).unlink()
             assert "missing" in error_of("journal", "state", journal)
             operator.run_section("journal", "Salvage")
-            operator.type("seriatim journal restore my-rest my-journal")
         operator.drill.expect_notice("restore")
         operator.venue.start()
     assert journal_start(journal) > 1
@@ -158,29 +158,27 @@ def require_keys(operator: Operator) -> None:
         for trader in operator.drill.traders:
             trader.log_off()
         assert all(gateway.terminate(STOP_TIMEOUT_S) for gateway in (venue.fix, venue.http))
-        operator.run_section("security", "Allow access over UDP")
+        operator.run_section("separate-processes", "Keys and users")
+        operator.read("security", "Allow access over UDP")
         operator.follow("3 steps")
-        node_options = "--key-file venue.key --users users.toml --ingress aeron:ipc"
+        venue.node.stop()
+        venue.node.command += ["--listed-users-only", "--listen-beyond-loopback"]
+        venue.node.start()
         ingress = "aeron:udp?endpoint=127.0.0.1:9301"
-        operator.read("security", "Users")
-        operator.type(
-            "seriatim node --listed-users-only",
-            f"my-journal {node_options} --ingress {ingress} --listen-beyond-loopback",
-        )
-        operator.type("seriatim recorder my-journal my-log --key-file venue.key --users users.toml")
         with supervised_driver() as other_machine:
             config = ClientConfig(
                 aeron_dir=other_machine, ingress=ingress, user="desk", key_file="desk.key", timeout_s=TIMEOUT_S
             )
             with Client(config) as client:
-                client.call(NewOrder(1, 1, Side.SELL, 1, 20_000, account=7))
+                events = client.call(NewOrder(1, 1, Side.SELL, 1, 20_000, account=7))
+            assert events[0]["kind"] == EventKind.ACCEPTED
         for action in ("disable", "kill"):
-            operator.type(f"seriatim admin user {action} desk", "--key-file venue.key")
-        venue.node.key = read_key(Path("venue.key"))
-        for name in ("fix.toml", "http.toml"):
+            output_of("admin", "user", action, "desk", *KEY)
+        venue.node.key = read_key(Path(KEY[1]))
+        for name in ("my-venue/fix.toml", "my-venue/http.toml"):
             with open(name, "a") as file:
-                file.write('[venue]\nkey-file = "venue.key"\n')
-        venue.fix.command += ["--config", "fix.toml"]
+                file.write('[venue]\nkey-file = "operator.key"\n')
+        venue.fix.command += ["--config", "my-venue/fix.toml"]
         venue.start()
 
 
@@ -188,11 +186,10 @@ def skip_a_poison_command(operator: Operator) -> None:
     venue = operator.venue
     with operator.at_noon(), operator.drill.replacing_journal(operator.drill.oracle.catch_up()):
         seq = operator.send_poison(venue.node)
-        operator.read("journal", "Poison commands")
-        operator.type("seriatim journal skip 4711 my-journal --key-file venue.key", replacing=("4711", seq))
+        operator.type(*operator.read("journal", "Poison commands"), replacing=("4711", seq))
         for name in ("recorder", "marketdata"):
             venue.processes[name].exit_reason()  # they crash on it too
-        venue.processes["marketdata"].command += ["--key-file", "venue.key"]
+        venue.processes["marketdata"].command += KEY
         venue.start()
 
 
@@ -208,8 +205,9 @@ def operator(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Operator]:
     folder = tmp_path_factory.mktemp("procedures")
     with Operator(folder) as operator:
         aeron_dir = operator.stack.enter_context(supervised_driver())  # ends while the ports are still locked
+        (home := folder / "my-venue").mkdir()
         with patch.dict(os.environ, POISON):
-            venue = DrillVenue(folder / "my-journal", folder / "my-log", aeron_dir, operator.stores, snapshot_every=30)
+            venue = DrillVenue(home / "journal", home / "log", aeron_dir, operator.stores, snapshot_every=30)
         venue.node.command += OLD_LOGIC
         operator.stack.enter_context(venue).start()
         operator.stack.enter_context(patch.dict(os.environ, AERON_DIR=aeron_dir))
@@ -222,7 +220,7 @@ def operator(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Operator]:
 def test_every_client_and_sink_continues_after_a_procedure(operator: Operator):
     for procedure in PROCEDURES:
         procedure(operator)
-    assert unfollowed(operator.followed, of_cluster=False) == []
+    assert unfollowed(operator.followed, SINGLE_NODE) == []
 
 
 def test_a_new_instruction_is_found_in_any_form():
@@ -230,7 +228,7 @@ def test_a_new_instruction_is_found_in_any_form():
         "Run `seriatim journal\nverify copy`, not `seriatim top`.\n\n1. Stop.\n2. Start.\n\n```bash\nsync  # all\n```\n"
     )
     with patch.dict(SECTIONS, {("new", "Repair"): section}, clear=True):
-        found = unfollowed({(("journal", "Inspect"), "sync")}, of_cluster=False)
+        found = unfollowed({(("journal", "Inspect"), "sync")}, SECTIONS)
     assert [instruction for _, instruction in found] == ["sync", "seriatim journal verify copy", "2 steps"]
 
 

@@ -21,7 +21,7 @@ COMMAND_MENTION = r"seriatim ((?:node|driver|demo|(?:flow|journal|bench) [a-z][a
 @pytest.mark.system
 @pytest.mark.parametrize("page", ["README", "guides/python-client"])
 def test_the_first_example_of_a_page_prints_the_same_output_on_every_run(page: str, tmp_path: Path):
-    example = next(block for block in blocks(pages()[page].read_text()) if block.language == "python")
+    example = next(block for block in blocks(pages()[page].read_text()) if "Node(" in block.text)
     assert example.prints
     with Reader(tmp_path) as reader:  # runs examples as a reader of the page would
         for _ in range(3):
