@@ -79,7 +79,7 @@ def test_the_http_bot_requotes_after_a_bust_and_an_amendment(tmp_path: Path):
 
         wait_for(lambda: quotes() == list(prices))
 
-    with market(tmp_path) as venue, venue.deployment.node.client() as operator:
+    with market(tmp_path) as venue, venue.deployment.operator() as operator:
         venue.web.order("buy", 30, "100.00")
         venue.web.order("sell", 30, "100.00", who="bob")
         administer(operator, DelistInstrument(1))  # its position is not the next OAK's
