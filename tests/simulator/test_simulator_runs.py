@@ -133,6 +133,22 @@ def test_every_mutant_applies_to_its_source():
     assert [edit for edit in edits if (ROOT / edit.file).read_text().count(edit.original) != 1] == []
 
 
+STOPPED_IN_PRODUCTION = {
+    "acknowledge before the commit returns": "released before it was durable",
+    "execute one command beyond what is released": "released before it was durable",
+    "pay a withdrawal without its counter-entry": "do not sum to zero",
+    "acknowledge a block before the flush": "acknowledged before it was durable",
+    "vote before the flush": "sent before it was durable",
+    "count the leader's own copy before the flush": "durable copies",
+    "count a learner as a voter": "durable copies",
+    "vote twice in a term": "was changed",
+    "forget the vote in a restart": "was changed",
+    "commit a block of an earlier term": "of an earlier term",
+    "apply uncommitted blocks on a follower": "executed before it was committed",
+}
+"""Mutants that the cores' own invariants stop, with a part of the message."""
+
+
 @pytest.mark.soak
 @pytest.mark.timeout(2_400)
 def test_every_mutant_is_detected():
@@ -142,3 +158,5 @@ def test_every_mutant_is_detected():
     assert len(results) == len(ALL_MUTANTS)
     assert sum(row["nodes"] == 3 for row in results) >= 10
     assert [row["name"] for row in results if row["seeds"] is None] == []
+    invariants = {row["name"]: row["invariant"] or "" for row in results}
+    assert [name for name, text in STOPPED_IN_PRODUCTION.items() if text not in invariants[name]] == []
