@@ -1,1 +1,1 @@
-"""Imports an exchange's market data as a journal. Start with `importer.py`; docs/guides/importing.md has the rules."""
+"""Imports an exchange's market data as a journal. Start with `importer.py`; see docs/reference/importing.md."""

@@ -1,6 +1,6 @@
 """Follows one instrument's recorded book, without a program, and describes each change to it as an event.
 
-Stale orders and crossed books are treated as docs/guides/importing.md describes. Events identify an order by a serial
+Stale orders and crossed books are treated as in docs/reference/importing.md. Events identify an order by a serial
 number, which it keeps through replaces.
 """
 

@@ -1,4 +1,4 @@
-"""The responses that a client of the HTTP gateway may expect, from docs/guides/http.md.
+"""The responses that a client of the HTTP gateway may expect, from docs/reference/http.md.
 
 Requests on one connection take effect in the order in which they were sent; those on several, in any serial order.
 """

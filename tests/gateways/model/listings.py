@@ -1,4 +1,4 @@
-"""The model of the venue's instruments (docs/guides/instruments.md)."""
+"""The model of the venue's instruments (docs/reference/amendments.md)."""
 
 from dataclasses import dataclass
 from decimal import Decimal
