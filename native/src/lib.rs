@@ -5,7 +5,9 @@
 //! `unsafe` blocks rely.
 
 mod aeron;
-mod forked;
-mod huge_pages;
 mod python;
-mod sequencer;
+
+use sequencer_io::huge_pages;
+
+#[global_allocator]
+static ALLOCATOR: huge_pages::HugePages = huge_pages::HugePages;

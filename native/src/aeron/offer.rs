@@ -6,6 +6,7 @@ use std::sync::Arc;
 use super::gate::{Gate, GateGuard};
 use super::resource::Publication;
 use aeron_io::sys::*;
+use recorder_io::follower::outbox;
 use sequencer_io::error::Code;
 
 /// Maximum offer attempts. A term rotation returns `ADMIN_ACTION` once, and the next attempt succeeds.
@@ -209,9 +210,10 @@ impl NativePublication {
         let gate = unsafe { Gate::share(gate_address) };
         matches!(gate.resource().publication(), Some(Publication::Exclusive(_))).then_some(Self(gate))
     }
+}
 
-    /// Offers a message without waking its readers. Returns the new position, or a negative code.
-    pub fn offer(&mut self, message: &[u8]) -> i64 {
+impl outbox::Publication for NativePublication {
+    fn offer(&mut self, message: &[u8]) -> i64 {
         // SAFETY: the entered gate keeps the publication open.
         unsafe {
             match enter(Arc::as_ptr(&self.0)) {
@@ -224,8 +226,7 @@ impl NativePublication {
         }
     }
 
-    /// Wakes the readers of the messages offered so far.
-    pub fn wake(&mut self) {
+    fn wake(&mut self) {
         if let Ok(_guard) = self.0.enter() {
             self.0.after_offer(0);
         }

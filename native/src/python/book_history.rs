@@ -4,11 +4,11 @@ use super::buffer::{Buffer, Plain, row_bytes};
 use super::call::lock;
 use super::engine::class::Rows;
 use super::replica::ReplicaHandle;
-use crate::sequencer::replica::apply_block;
 use dataset::depth_samples::{DepthRow, DepthSampler};
 use dataset::queue_watch::{QueueRow, QueueWatch};
 use pyo3::prelude::*;
 use sequencer::log::block::{SealedBlock, split};
+use sequencer_io::replica::apply_block;
 use std::sync::Mutex;
 
 // SAFETY: a `repr(C)` struct of integers without padding.

@@ -2,24 +2,16 @@
 
 use super::error::{exception, native_error};
 use pyo3::prelude::*;
-use sequencer_io::error::{Code, Error, panic_text};
-use std::panic::{AssertUnwindSafe, catch_unwind};
+use sequencer_io::error::{Code, Error};
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, TryLockError};
+use std::sync::{Arc, Mutex, MutexGuard, TryLockError};
 
-/// Runs `body`, and turns its panic into an error.
-pub fn catch_panic<T>(body: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
-    catch_unwind(AssertUnwindSafe(body)).unwrap_or_else(|panic| Err(Error::new(Code::Panic, panic_text(&*panic))))
-}
+pub use sequencer_io::lock::lock;
+pub use sequencer_io::panics::catch_panic;
 
 /// Runs `body` without the GIL. Its error or panic is raised as an exception of `seriatim.errors`.
 pub fn detached<T: Send>(py: Python<'_>, body: impl FnOnce() -> Result<T, Error> + Send) -> PyResult<T> {
     py.detach(|| catch_panic(body)).map_err(native_error)
-}
-
-/// Locks a mutex even if it is poisoned: the call that panicked has already reported its error.
-pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// An object shared by several threads, any of which may close it. A call in progress keeps it alive.
@@ -44,30 +36,48 @@ impl<T> Shared<T> {
     }
 }
 
-/// A mutex that is held without the GIL. A forked child may use it, unless another thread held it at the fork: that
-/// thread does not exist in the child, and has left the value half updated.
+/// The process whose threads lock a mutex without the GIL. A forked child may use that mutex, unless another thread
+/// held it at the fork: that thread does not exist in the child, and has left the value half updated.
+pub struct ForkCheck(AtomicU32);
+
+impl ForkCheck {
+    pub fn new() -> Self {
+        Self(std::process::id().into())
+    }
+
+    /// Returns the mutex, or raises `UsedAfterFork` if it will never be unlocked.
+    pub fn check<'a, T>(&self, _: Python<'_>, mutex: &'a Mutex<T>) -> PyResult<&'a Mutex<T>> {
+        let pid = std::process::id();
+        if self.0.load(Ordering::Relaxed) != pid {
+            if matches!(mutex.try_lock(), Err(TryLockError::WouldBlock)) {
+                let message = "another thread was using this object when the process forked; create a new one";
+                return Err(exception("UsedAfterFork", (message,)));
+            }
+            self.0.store(pid, Ordering::Relaxed);
+        }
+        Ok(mutex)
+    }
+}
+
+/// A mutex with its [`ForkCheck`].
 pub struct ForkAwareMutex<T> {
-    mutex: Mutex<T>,
-    /// The process whose threads lock the mutex.
-    pid: AtomicU32,
+    mutex: Arc<Mutex<T>>,
+    fork: ForkCheck,
 }
 
 impl<T> ForkAwareMutex<T> {
     pub fn new(value: T) -> Self {
-        Self { mutex: Mutex::new(value), pid: std::process::id().into() }
+        Self { mutex: Arc::new(Mutex::new(value)), fork: ForkCheck::new() }
     }
 
     /// Returns the mutex, or raises `UsedAfterFork` if it will never be unlocked.
-    pub fn get(&self, _: Python<'_>) -> PyResult<&Mutex<T>> {
-        let pid = std::process::id();
-        if self.pid.load(Ordering::Relaxed) != pid {
-            if matches!(self.mutex.try_lock(), Err(TryLockError::WouldBlock)) {
-                let message = "another thread was using this object when the process forked; create a new one";
-                return Err(exception("UsedAfterFork", (message,)));
-            }
-            self.pid.store(pid, Ordering::Relaxed);
-        }
-        Ok(&self.mutex)
+    pub fn get(&self, py: Python<'_>) -> PyResult<&Mutex<T>> {
+        self.fork.check(py, &self.mutex)
+    }
+
+    /// Returns the mutex for a native thread, which a forked child does not have.
+    pub fn share(&self) -> Arc<Mutex<T>> {
+        Arc::clone(&self.mutex)
     }
 
     /// Locks the value without the check for a fork, for a caller that cannot run in a forked child.

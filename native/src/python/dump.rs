@@ -3,13 +3,13 @@
 use super::buffer::Buffer;
 use super::call::{detached, lock};
 use super::replica::ReplicaHandle;
-use crate::sequencer::replica::apply_block;
 use dataset::dump::layout::{Encoding, Field, Layout};
 use dataset::dump::{Dump, Header, Message, Selection, messages};
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use sequencer::log::block::split;
 use sequencer_io::error::{Code, Error};
+use sequencer_io::replica::apply_block;
 use std::collections::BTreeSet;
 use std::sync::Mutex;
 

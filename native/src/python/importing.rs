@@ -3,7 +3,7 @@
 use super::buffer::{Buffer, Plain, row_bytes};
 use super::call::detached;
 use super::replica::ReplicaHandle;
-use crate::sequencer::replica::{State, apply_block, new_replica};
+use super::replica_state::State;
 use dataset::import::importer::{Crossing, Importer};
 use dataset::import::itch::{ItchDecoder, Stock, message_bytes};
 use dataset::import::row::MarketRow;
@@ -15,6 +15,7 @@ use pyo3::prelude::*;
 use pyo3::types::PyByteArray;
 use sequencer::log::block::split;
 use sequencer::replica::snapshot::ClusterId;
+use sequencer_io::replica::{apply_block, new_replica};
 use sequencer_io::secret::secret;
 use std::collections::BTreeMap;
 
@@ -90,7 +91,7 @@ impl ImporterHandle {
     }
 
     fn state(&self) -> State {
-        State::of(self.0.replica(), self.0.replica().log_position())
+        self.0.replica().into()
     }
 
     fn snapshot(&mut self, py: Python<'_>, cluster_id: ClusterId) -> PyResult<Vec<u8>> {

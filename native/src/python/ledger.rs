@@ -6,25 +6,23 @@ use super::engine::class::Rows;
 use super::engine::order_state::OrderStateRow;
 use super::fix::sessions;
 use super::replica::{ReplicaHandle, last_event};
-use crate::forked::Job;
-use crate::sequencer::replica::loaded_with_ledger;
 use engine::order_state::Order;
 use engine::rows::EventRow;
 use engine::rows::LiveOrderRow;
-use fix::client::SessionState;
 use pyo3::prelude::*;
 use pyo3::types::PyByteArray;
 use recorder::checkpoint::LiveOrder;
 use recorder::ledger::{Ledger, Record};
+use recorder_io::forked::{IN_PLACE_ENTRIES_MAX, Job};
 use sequencer::replica::Replica;
 use sequencer::replica::snapshot::ClusterId;
 use sequencer::session::users::UserName;
+use sequencer_io::replica::loaded_with_ledger;
 use sequencer_io::secret::secret;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard};
 
-/// A ledger that also tracks FIX session state.
-pub type FixLedger = Ledger<SessionState>;
+pub use recorder_io::FixLedger;
 
 /// Session, account and instrument.
 type PositionKey = (u32, u32, u32);
@@ -66,7 +64,7 @@ fn average_price(order: Option<&LiveOrder>) -> f64 {
 }
 
 #[pyclass(frozen, name = "Ledger", module = "seriatim._core.ledger")]
-pub struct LedgerHandle(ForkAwareMutex<FixLedger>);
+pub struct LedgerHandle(pub ForkAwareMutex<FixLedger>);
 
 impl LedgerHandle {
     fn decoded(bytes: &[u8]) -> Option<Self> {
@@ -190,7 +188,7 @@ impl LedgerHandle {
     }
 
     fn has_large_checkpoints_due(&self, py: Python<'_>) -> PyResult<bool> {
-        self.call(py, |ledger| ledger.orders_due() > crate::forked::IN_PLACE_ENTRIES_MAX)
+        self.call(py, |ledger| ledger.orders_due() > IN_PLACE_ENTRIES_MAX)
     }
 
     fn schedule_checkpoints(&self, py: Python<'_>, stored: Vec<(u32, u64, usize)>) -> PyResult<()> {

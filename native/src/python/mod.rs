@@ -35,6 +35,7 @@ mod pages;
 mod peer_tls;
 mod recording;
 mod replica;
+mod replica_state;
 mod route;
 mod seal;
 mod services;

@@ -4,7 +4,7 @@ use super::call::{Shared, detached, lock};
 use super::journal::AppenderHandle;
 use super::node_config::{NodeConfig, NodeParts};
 use super::replica::ReplicaHandle;
-use crate::sequencer::replica::State;
+use super::replica_state::State;
 use messages::durability::Durability;
 use pyo3::ffi;
 use pyo3::prelude::*;

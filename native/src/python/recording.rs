@@ -6,16 +6,16 @@ use super::engine::class::Rows;
 use super::ledger::LedgerHandle;
 use super::replica::ReplicaHandle;
 use super::tables::from_later_release;
-use crate::sequencer::recording::{Recorded, Recording};
 use dataset::attribution::{Attributor, funds_of};
 use engine::rows::EventRow;
 use pyo3::ffi;
 use pyo3::prelude::*;
 use pyo3::types::PyTuple;
+use recorder_io::recording::{Recorded, Recording};
 use sequencer::event_log::session_commands::commands_of_events;
 use sequencer::event_log::session_events::IndirectResponse;
 use std::ffi::c_int;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex};
 
 /// The memory of rows that Python no longer uses. The mutex is locked only while the GIL is held.
 type Spare = Arc<Mutex<Vec<EventRow>>>;
@@ -45,14 +45,8 @@ impl Drop for EventRows {
 
 #[pyclass(frozen, name = "Recording", module = "seriatim._core.recording")]
 pub struct RecordingHandle {
-    recording: ForkAwareMutex<Recording>,
+    pub recording: ForkAwareMutex<Recording>,
     spare: Spare,
-}
-
-impl RecordingHandle {
-    pub fn lock(&self) -> MutexGuard<'_, Recording> {
-        self.recording.lock()
-    }
 }
 
 #[pymethods]

@@ -1,27 +1,31 @@
 //! `seriatim._core.replica`: the sessions and the engine, to which replays, followers and a starting node apply blocks.
 
 use super::buffer::{Buffer, Plain, bytes_of, row_bytes, rows_of};
-use super::call::{ForkAwareMutex, detached, lock};
+use super::call::{ForkCheck, detached, lock};
 use super::engine::class::{Rows, flag, level_rows};
+use super::replica_state::State;
 use super::services::{ServiceFields, service_table};
 use super::settings::{SettingsFields, settings_fields};
-use crate::forked::{self, IN_PLACE_ENTRIES_MAX, Job};
-use crate::sequencer::replica::{State, apply_block, loaded_replica, new_replica};
 use engine::rows::LiveOrderRow;
 use pyo3::prelude::*;
 use pyo3::types::PyByteArray;
 use recorder::instrument_rows::RowWithMinimums;
 use recorder::owners::{Owners, owners};
+use recorder_io::access::has_users;
+use recorder_io::forked::{self, Job};
+use recorder_io::shared_replica::{SharedReplica, closed};
 use sequencer::log::block::split;
 use sequencer::replica::Replica;
 use sequencer::replica::snapshot::ClusterId;
 use sequencer::session::names::SessionName;
 use sequencer::session::tenants::ClientTag;
-use sequencer::session::users::{ALL_ROLES, OPERATOR, User, UserName};
-use sequencer_io::error::{Code, Error};
+use sequencer::session::users::UserName;
+use sequencer_io::error::Error;
+use sequencer_io::replica::{apply_block, loaded_replica, new_replica};
 use std::collections::BTreeSet;
-use std::sync::MutexGuard;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
+
+pub use recorder_io::access::may_log_on;
 
 /// A `NAMED_SESSION` row.
 #[derive(Clone, Copy)]
@@ -48,36 +52,24 @@ struct OwnerRow {
 // SAFETY: a `repr(C)` struct of byte arrays.
 unsafe impl Plain for OwnerRow {}
 
-/// Returns true if the user may log on to a session of `owner`.
-pub fn may_log_on(user: UserName, is_gateway: bool, owner: UserName) -> bool {
-    User { name: user, roles: ALL_ROLES }.may_access(owner) || is_gateway && owner != OPERATOR
-}
-
-/// Holds a replica until it is closed, or a node takes it. The flag is [`ReplicaHandle::is_live`].
 #[pyclass(frozen, name = "Replica", module = "seriatim._core.replica")]
-pub struct ReplicaHandle(ForkAwareMutex<Option<Box<Replica>>>, AtomicBool);
+pub struct ReplicaHandle {
+    pub shared: Arc<SharedReplica>,
+    fork: ForkCheck,
+}
 
 impl ReplicaHandle {
     pub fn of(replica: Replica) -> Self {
-        Self(ForkAwareMutex::new(Some(Box::new(replica))), AtomicBool::default())
+        Self { shared: Arc::new(SharedReplica::new(replica)), fork: ForkCheck::new() }
     }
 
-    /// Returns true once a follower executes blocks as they arrive, so that no large read may delay it.
-    pub fn is_live(&self) -> bool {
-        self.1.load(Ordering::Relaxed)
-    }
-
-    pub fn set_live(&self) {
-        self.1.store(true, Ordering::Relaxed);
+    fn slot(&self, py: Python<'_>) -> PyResult<&Mutex<Option<Box<Replica>>>> {
+        self.fork.check(py, &self.shared.slot)
     }
 
     /// Starts a job that reads about this many orders or other entries.
     pub fn job(&self, entries: usize, write: impl Fn(&mut Vec<u8>)) -> Job {
-        Job::start(self.is_live() && entries > IN_PLACE_ENTRIES_MAX, || {
-            let mut bytes = Vec::new();
-            write(&mut bytes);
-            vec![bytes]
-        })
+        self.shared.job(entries, write)
     }
 
     /// Waits for a [`ReplicaHandle::job`] without the GIL, and without the lock.
@@ -86,7 +78,7 @@ impl ReplicaHandle {
         py: Python<'_>,
         start: impl Fn(&Replica) -> (T, Job) + Sync,
     ) -> PyResult<(T, Vec<u8>)> {
-        let replica = self.0.get(py)?;
+        let replica = self.slot(py)?;
         let start = || Ok(start(lock(replica).as_deref().ok_or_else(closed)?));
         detached(py, || forked::read(start).map(|(value, mut parts)| (value, parts.remove(0))))
     }
@@ -107,17 +99,13 @@ impl ReplicaHandle {
         py: Python<'_>,
         call: impl FnOnce(&mut Replica) -> Result<T, Error> + Send,
     ) -> PyResult<T> {
-        let replica = self.0.get(py)?;
+        let replica = self.slot(py)?;
         detached(py, || call(lock(replica).as_deref_mut().ok_or_else(closed)?))
-    }
-
-    pub fn lock(&self) -> MutexGuard<'_, Option<Box<Replica>>> {
-        self.0.lock()
     }
 
     /// Moves the replica out.
     pub fn take(&self, py: Python<'_>) -> PyResult<Box<Replica>> {
-        let replica = self.0.get(py)?;
+        let replica = self.slot(py)?;
         detached(py, || lock(replica).take().ok_or_else(closed))
     }
 
@@ -136,17 +124,6 @@ fn owner_entries(replica: &Replica) -> usize {
 
 fn session_entries(replica: &Replica) -> usize {
     replica.sessions().count() as usize
-}
-
-pub fn closed() -> Error {
-    Error::new(Code::Closed, "this replica is closed, or belongs to a node; create a new one")
-}
-
-/// Returns true if a session after the first `checked` ones belongs to a user other than the operator or a customer.
-pub fn has_users(replica: &Replica, checked: u32) -> bool {
-    let newest = replica.sessions().total_count().saturating_sub(checked);
-    let mut owners = replica.sessions().iter().rev().take(newest as usize).map(|(_, session)| &session.owner);
-    owners.any(|owner| *owner != OPERATOR && replica.engine().customer_status(owner).is_none())
 }
 
 pub fn last_event(replica: &Replica, session: u32) -> u64 {
@@ -205,7 +182,7 @@ impl ReplicaHandle {
     }
 
     fn state(&self, py: Python<'_>) -> PyResult<State> {
-        self.read(py, |replica| State::of(replica, replica.log_position()))
+        self.read(py, |replica| State::from(replica))
     }
 
     fn has_users(&self, py: Python<'_>, checked_sessions: u32) -> PyResult<bool> {
@@ -317,7 +294,7 @@ impl ReplicaHandle {
     }
 
     fn close(&self, py: Python<'_>) {
-        if let Ok(replica) = self.0.get(py) {
+        if let Ok(replica) = self.slot(py) {
             py.detach(|| *lock(replica) = None);
         }
     }

@@ -19,12 +19,6 @@ use std::sync::Arc;
 #[pyclass(frozen, name = "RecordIndex", module = "seriatim._core.session_index")]
 pub struct RecordIndexHandle(pub Arc<RecordIndex>);
 
-impl RecordIndexHandle {
-    pub fn of(seqs: Range<u64>, record: Record, first_events: Vec<(u32, u64)>) -> Self {
-        Self(Arc::new(RecordIndex::new(seqs, record, slice_bytes(record.rows), first_events)))
-    }
-}
-
 #[pymethods]
 impl RecordIndexHandle {
     #[new]
@@ -36,7 +30,8 @@ impl RecordIndexHandle {
         eventless: Vec<(u64, u32, u64)>,
         commands: &[u8],
     ) -> Self {
-        Self::of(seqs.0..seqs.1, Record { rows: &rows, eventless: &eventless, commands, epoch }, first_events)
+        let record = Record { rows: &rows, eventless: &eventless, commands, epoch };
+        Self(Arc::new(RecordIndex::new(seqs.0..seqs.1, record, slice_bytes(&rows), first_events)))
     }
 
     #[getter]

@@ -5,7 +5,6 @@ use super::call::{ForkAwareMutex, detached, lock};
 use super::callback::call_python;
 use super::ledger::{FixLedger, LedgerHandle};
 use super::replica::ReplicaHandle;
-use crate::sequencer::replica::apply_block;
 use dataset::attribution::{self, OrderEvent};
 use dataset::batch::{Batch, Span, Type};
 use dataset::scan::Scan;
@@ -13,6 +12,7 @@ use pyo3::prelude::*;
 use sequencer::log::block::split;
 use sequencer::replica::Replica;
 use sequencer_io::error::{Code, Error};
+use sequencer_io::replica::apply_block;
 
 /// The number of rows, the memory, and each column's name, null count and buffers in that memory.
 type Exported<'py> = (usize, Bound<'py, PyAny>, Vec<(&'static str, usize, Vec<Span>)>);

@@ -13,7 +13,7 @@ pub mod tls {
     use pyo3::prelude::*;
     use pyo3::types::PyBytes;
     use std::ffi::CStr;
-    use std::sync::Mutex;
+    use std::sync::{Arc, Mutex};
 
     #[pymodule_export]
     const REQUIRED: &CStr = tunnel::REQUIRED;
@@ -42,19 +42,25 @@ pub mod tls {
     }
 
     #[pyclass(frozen, module = "seriatim._core.tls")]
-    pub struct Tunnel(pub Mutex<tunnel::Tunnel>);
+    pub struct Tunnel(pub Arc<Mutex<tunnel::Tunnel>>);
+
+    impl Tunnel {
+        fn of(tunnel: tunnel::Tunnel) -> Self {
+            Self(Arc::new(Mutex::new(tunnel)))
+        }
+    }
 
     #[pymethods]
     impl Tunnel {
         #[staticmethod]
         fn connect(ca_pem: &[u8], channel: &str, stream_id: i32) -> PyResult<Self> {
             let authorities = Authorities::new(ca_pem).map_err(invalid)?;
-            tunnel::Tunnel::connect(&authorities, channel, stream_id).map(Mutex::new).map(Self).map_err(invalid)
+            tunnel::Tunnel::connect(&authorities, channel, stream_id).map(Self::of).map_err(invalid)
         }
 
         #[staticmethod]
         fn accept(certificate: &ServerCertificate, hello: &[u8]) -> PyResult<Self> {
-            tunnel::Tunnel::accept(&certificate.0, hello).map(Mutex::new).map(Self).map_err(invalid)
+            tunnel::Tunnel::accept(&certificate.0, hello).map(Self::of).map_err(invalid)
         }
 
         fn response_stream(&self) -> (String, i32) {

@@ -3,7 +3,11 @@
 pub mod clock;
 pub mod error;
 pub mod histogram;
+pub mod huge_pages;
+pub mod lock;
 pub mod mailbox;
 pub mod node;
 pub mod outbox;
+pub mod panics;
+pub mod replica;
 pub mod secret;

@@ -1,7 +1,7 @@
 """Poison commands: the node stops and reports the seq, an operator skips it, and every replay agrees.
 
-An environment variable injects the fault (native/src/sequencer/fault_injection.rs), so everything that hits it runs in
-a subprocess.
+An environment variable injects the fault (sequencer/io/src/replica/fault_injection.rs), so everything that hits it runs
+in a subprocess.
 """
 
 import os

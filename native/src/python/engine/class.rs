@@ -42,7 +42,7 @@ pub fn level_rows(engine: &Engine, instrument: u32, side: u8, depth: usize) -> V
 pub struct EngineHandle(Mutex<Result<Executor, String>>);
 
 impl EngineHandle {
-    fn of(engine: Engine) -> Self {
+    pub(super) fn of(engine: Engine) -> Self {
         Self(Mutex::new(Ok(Executor::new(engine))))
     }
 
@@ -53,7 +53,7 @@ impl EngineHandle {
         result.inspect_err(|fault| *state = Err(fault.clone()))
     }
 
-    fn call<T: Send>(&self, py: Python<'_>, call: impl FnOnce(&mut Executor) -> T + Send) -> PyResult<T> {
+    pub(super) fn call<T: Send>(&self, py: Python<'_>, call: impl FnOnce(&mut Executor) -> T + Send) -> PyResult<T> {
         py.detach(|| self.guarded(call)).map_err(EngineFault::new_err)
     }
 

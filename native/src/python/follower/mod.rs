@@ -1,32 +1,24 @@
-//! `seriatim._core.follower`: executes the committed log once, for the event log and for the market data.
-//!
-//! Python's threads share these objects with the thread that executes, which never needs the GIL. Locks are taken in
-//! this order: follower, event output, market output, replica, ledger, recording, market, stream or outbox.
+//! `seriatim._core.follower`: the classes of [`recorder_io::follower`]. A method that may wait for the execution of
+//! blocks releases the GIL.
 
 mod agent;
 mod capture;
-mod event_output;
-mod live_stream;
-mod market_output;
-mod outbox;
+mod outputs;
 mod records;
+mod senders;
 
 use pyo3::prelude::*;
 
 #[pymodule(submodule)]
 pub mod follower {
     #[pymodule_export]
-    use super::agent::Agent;
+    use super::agent::AgentHandle;
     #[pymodule_export]
-    use super::capture::Capture;
+    use super::capture::CaptureHandle;
     #[pymodule_export]
-    use super::event_output::EventOutput;
+    use super::outputs::{EventOutputHandle, MarketOutputHandle};
     #[pymodule_export]
-    use super::live_stream::LiveStream;
+    use super::records::{BacklogHandle, SealedRecordFields};
     #[pymodule_export]
-    use super::market_output::MarketOutput;
-    #[pymodule_export]
-    use super::outbox::OutboxHandle;
-    #[pymodule_export]
-    use super::records::{Backlog, SealedRecord};
+    use super::senders::{LiveStreamHandle, OutboxHandle};
 }

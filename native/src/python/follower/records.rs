@@ -1,106 +1,69 @@
-//! The records of a derived log, from their execution until Python takes them. See
-//! `docs/internals/event-log-format.md`.
+//! The classes `SealedRecord` and `Backlog`.
 
 use crate::python::session_index::RecordIndexHandle;
 use crate::python::waiter::Waiter;
-use aeron_io::wakeup_fd::WakeupFd;
 use pyo3::prelude::*;
-use recorder::span::Span;
+use recorder_io::follower::records::{Backlog, SealedRecord};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 
-/// A record is sealed once it covers this many bytes of blocks, or has this many bytes of rows. Smaller records need
-/// more index entries, and larger ones slow down the lookup of one command.
-const RECORD_BLOCK_BYTES: usize = 48 << 10;
-const RECORD_ROW_BYTES: usize = 256 << 10;
-
-/// A complete record, with the content of its index entries.
-#[derive(Default)]
-#[pyclass(frozen, get_all, module = "seriatim._core.follower")]
-pub struct SealedRecord {
-    pub index: u64,
-    pub first_seq: u64,
-    pub next_seq: u64,
-    pub size_bytes: usize,
-    pub data: Vec<u8>,
-    pub sessions: Vec<(u32, u64)>,
-    pub first_events: Vec<(u32, u64)>,
-    pub session_index: Option<RecordIndexHandle>,
-    pub eventless: Vec<(u64, u32, u64)>,
-    pub gateway_commands: Vec<u8>,
-    pub attribution: Vec<u8>,
-    pub checkpoints: Vec<(u32, u64, Vec<u8>)>,
+#[pyclass(frozen, get_all, name = "SealedRecord", module = "seriatim._core.follower")]
+pub struct SealedRecordFields {
+    index: u64,
+    first_seq: u64,
+    next_seq: u64,
+    size_bytes: usize,
+    data: Vec<u8>,
+    sessions: Vec<(u32, u64)>,
+    first_events: Vec<(u32, u64)>,
+    session_index: Option<RecordIndexHandle>,
+    eventless: Vec<(u64, u32, u64)>,
+    gateway_commands: Vec<u8>,
+    attribution: Vec<u8>,
+    checkpoints: Vec<(u32, u64, Vec<u8>)>,
 }
 
-/// The size of a log's sealed records that are not on disk yet.
-#[pyclass(frozen, module = "seriatim._core.follower")]
-pub struct Backlog {
-    bytes: AtomicUsize,
-    /// The total size of the blocks that all records so far cover.
-    block_bytes: AtomicUsize,
-    due_bytes: usize,
-    bytes_max: usize,
-    pub wakeup: Arc<WakeupFd>,
+pub fn record_fields(records: Vec<SealedRecord>) -> Vec<SealedRecordFields> {
+    let fields = |record: SealedRecord| SealedRecordFields {
+        index: record.index,
+        first_seq: record.first_seq,
+        next_seq: record.next_seq,
+        size_bytes: record.size_bytes,
+        data: record.data,
+        sessions: record.sessions,
+        first_events: record.first_events,
+        session_index: record.session_index.map(Arc::new).map(RecordIndexHandle),
+        eventless: record.eventless,
+        gateway_commands: record.gateway_commands,
+        attribution: record.attribution,
+        checkpoints: record.checkpoints,
+    };
+    records.into_iter().map(fields).collect()
 }
+
+#[pyclass(frozen, name = "Backlog", module = "seriatim._core.follower")]
+pub struct BacklogHandle(pub Arc<Backlog>);
 
 #[pymethods]
-impl Backlog {
+impl BacklogHandle {
     #[new]
     fn new(due_bytes: usize, bytes_max: usize, waiter: &Waiter) -> Self {
-        let (bytes, block_bytes) = Default::default();
-        Self { bytes, block_bytes, due_bytes, bytes_max, wakeup: waiter.wakeup() }
+        Self(Arc::new(Backlog::new(due_bytes, bytes_max, waiter.wakeup())))
     }
 
     #[getter]
     fn block_bytes(&self) -> usize {
-        self.block_bytes.load(Ordering::Relaxed)
+        self.0.block_bytes()
     }
 
     fn is_due(&self) -> bool {
-        self.bytes.load(Ordering::SeqCst) >= self.due_bytes
+        self.0.is_due()
     }
 
-    pub fn is_full(&self) -> bool {
-        self.bytes.load(Ordering::SeqCst) >= self.bytes_max
+    fn is_full(&self) -> bool {
+        self.0.is_full()
     }
 
     fn release(&self, size_bytes: usize) {
-        self.bytes.fetch_sub(size_bytes, Ordering::SeqCst);
-    }
-}
-
-/// The span of the record that is being filled, and the sealed records before it.
-#[derive(Default)]
-pub struct RecordQueue {
-    pub open: Option<Span>,
-    pub sealed: Vec<SealedRecord>,
-}
-
-impl RecordQueue {
-    /// Returns true if the open record must be sealed before commands of this epoch are executed.
-    pub fn ends_before(&self, epoch: Option<u32>) -> bool {
-        self.open.zip(epoch).is_some_and(|(open, epoch)| open.epoch != epoch)
-    }
-
-    /// Extends the open record, which then has `row_bytes` of rows. Returns true if it should be sealed.
-    pub fn extend(&mut self, mut span: Span, row_bytes: usize) -> bool {
-        if let Some(open) = self.open {
-            (span.first_seq, span.block_bytes) = (open.first_seq, open.block_bytes + span.block_bytes);
-        }
-        self.open = Some(span);
-        span.block_bytes >= RECORD_BLOCK_BYTES || row_bytes >= RECORD_ROW_BYTES
-    }
-
-    /// Queues the record of a span, and wakes Python if that makes a commit due.
-    pub fn push(&mut self, span: Span, record: SealedRecord, backlog: &Backlog) {
-        let Span { index, first_seq, next_seq, block_bytes, .. } = span;
-        backlog.block_bytes.fetch_add(block_bytes, Ordering::Relaxed);
-        let checkpoints = record.checkpoints.iter().map(|(.., data)| data);
-        let parts = [&record.data, &record.gateway_commands, &record.attribution].into_iter().chain(checkpoints);
-        let size_bytes = parts.map(Vec::len).sum();
-        self.sealed.push(SealedRecord { index, first_seq, next_seq, size_bytes, ..record });
-        if backlog.bytes.fetch_add(size_bytes, Ordering::SeqCst) < backlog.due_bytes && backlog.is_due() {
-            backlog.wakeup.wake();
-        }
+        self.0.release(size_bytes);
     }
 }

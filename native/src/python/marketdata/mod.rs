@@ -6,7 +6,7 @@ mod reader;
 mod shared_books;
 
 pub use books::{Books, Packets, seconds, split};
-pub use market::{Market, MarketHandle};
+pub use market::MarketHandle;
 use pyo3::prelude::*;
 pub use reader::outcome;
 pub use shared_books::SharedBooks;

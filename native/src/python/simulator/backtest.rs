@@ -5,7 +5,7 @@ use crate::python::buffer::{Buffer, row_bytes};
 use crate::python::importing::PlayerHandle;
 use crate::python::marketdata::{Books, MarketHandle};
 use crate::python::replica::ReplicaHandle;
-use crate::sequencer::replica::{State, apply_block, new_replica};
+use crate::python::replica_state::State;
 use backtest::{BacktestHost, Settings};
 use dataset::import::log_builder::book_tag;
 use dataset::log_writer::LogWriter;
@@ -17,6 +17,7 @@ use recorder::owners::Owners;
 use sequencer::log::block::split;
 use sequencer::replica::Replica;
 use sequencer::replica::snapshot::ClusterId;
+use sequencer_io::replica::{apply_block, new_replica};
 use sequencer_io::secret::secret;
 use simulator::actors::recorder::query::visible_funds;
 use std::collections::{BTreeMap, BTreeSet};
@@ -94,7 +95,7 @@ impl BacktestVenue {
     }
 
     fn carry_over_to(&self, market: &MarketHandle) -> PyResult<()> {
-        self.with(|host| market.lock().builder.carry_over(&host.carried))
+        self.with(|host| market.0.lock().builder.carry_over(&host.carried))
     }
 
     fn funds(&self, session: u32, all_owners: bool) -> PyResult<(Vec<u8>, Owners)> {

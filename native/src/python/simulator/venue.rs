@@ -3,7 +3,7 @@
 use super::host::{Host, STEPS_PER_SLICE};
 use super::{Outcome, Simulation, outcome};
 use crate::python::buffer::bytes_of;
-use crate::sequencer::replica::State;
+use crate::python::replica_state::State;
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use simulator::host::Host as _;

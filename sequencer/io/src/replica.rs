@@ -1,53 +1,13 @@
-//! Creates and loads replicas, applies blocks to them, and reports their state.
+//! Creates and loads replicas for this process, and applies blocks to them.
 
-use super::fault_injection;
+mod fault_injection;
+
+use crate::error::Error;
+use crate::secret::secret;
 use engine::snapshot::SnapshotError;
-use pyo3::prelude::*;
 use sequencer::log::frame::SequencedFrame;
+use sequencer::replica::Replica;
 use sequencer::replica::snapshot::ClusterId;
-use sequencer::replica::{LogPosition, Replica};
-use sequencer_io::error::Error;
-use sequencer_io::secret::secret;
-use std::ffi::c_int;
-
-/// A replica's position and hashes.
-#[derive(Clone, Copy, Default)]
-#[pyclass(frozen, get_all, module = "seriatim._core.replica")]
-pub struct State {
-    seq: u64,
-    time_ns: i64,
-    index: u64,
-    outcome_hash: u64,
-    state_hash: u64,
-    live_orders: u64,
-    last_order_id: u64,
-    epoch: u32,
-    sessions: u32,
-    logic_version: u32,
-    header_hash: [u8; 32],
-    generation: u32,
-}
-
-impl State {
-    /// Captures the state of a replica that has executed the log up to position `log`.
-    pub fn of(replica: &Replica, log: LogPosition) -> Self {
-        let position = replica.position();
-        Self {
-            seq: position.seq,
-            time_ns: position.time_ns,
-            index: log.index,
-            outcome_hash: replica.engine().outcome_hash(),
-            state_hash: replica.state_hash(),
-            live_orders: replica.engine().live_orders(),
-            last_order_id: replica.engine().last_order_id(),
-            epoch: position.epoch,
-            sessions: replica.sessions().count(),
-            logic_version: replica.logic_version(),
-            header_hash: log.hash,
-            generation: replica.generation(),
-        }
-    }
-}
 
 /// Returns an empty replica, before the first block.
 pub fn new_replica() -> Replica {
@@ -81,12 +41,12 @@ pub fn apply_block(
     replica: &mut Replica,
     bytes: &[u8],
     mut on_frame: impl FnMut(&SequencedFrame, &Replica),
-) -> Result<c_int, Error> {
+) -> Result<i32, Error> {
     let applied = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| {
         replica.apply_block(bytes, |frame, _, replica| on_frame(frame, replica))
     }));
     match applied {
-        Ok(Ok(count)) => Ok(count as c_int),
+        Ok(Ok(count)) => Ok(count as i32),
         Ok(Err(error)) => Err(Error::bad_block(replica, error)),
         // The position advances only after a frame, so the next seq is the one that panicked.
         Err(panic) => Err(Error::poison(replica.position().seq + 1, &*panic)),

@@ -3,9 +3,9 @@
 
 mod child;
 
-use crate::python::call::lock;
 use child::Child;
 use sequencer_io::error::{Code, Error};
+use sequencer_io::lock::lock;
 use std::io;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -41,7 +41,9 @@ pub type Parts = Vec<Vec<u8>>;
 
 /// Work on the state as it was at [`Job::start`].
 pub enum Job {
+    /// The result of work that ran in this process.
     Done(Parts),
+    /// The child that does the work.
     Running(Child),
 }
 

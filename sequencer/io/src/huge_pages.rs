@@ -1,4 +1,4 @@
-//! A global allocator that puts large allocations in huge pages. The orders of a large book are scattered over its
+//! An allocator that puts large allocations in huge pages. The orders of a large book are scattered over its
 //! memory, and with small pages the page-table walk dominates the cost of reaching one.
 //!
 //! Allocations of 2 MiB or more are mapped directly, aligned to a huge page, and grown by remapping, so that nothing is
@@ -17,10 +17,8 @@ use std::ptr;
 /// Size of a transparent huge page.
 const HUGE_PAGE: usize = 2 << 20;
 
-#[global_allocator]
-static ALLOCATOR: HugePages = HugePages;
-
-struct HugePages;
+/// The allocator. A program or an extension installs it with `#[global_allocator]`.
+pub struct HugePages;
 
 thread_local! {
     static ADVICE: Cell<c_int> = const { Cell::new(MADV_HUGEPAGE) };
@@ -132,6 +130,9 @@ unsafe impl GlobalAlloc for HugePages {
 
 #[cfg(test)]
 mod tests {
+    #[global_allocator]
+    static ALLOCATOR: super::HugePages = super::HugePages;
+
     #[test]
     fn resizing_across_the_huge_page_threshold_keeps_the_contents() {
         let mut numbers: Vec<u64> = Vec::new();

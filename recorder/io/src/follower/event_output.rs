@@ -3,45 +3,45 @@
 use super::capture::Capture;
 use super::live_stream::{ExecutedRun, LiveStream, Recipients};
 use super::records::{Backlog, RecordQueue, SealedRecord};
+use crate::FixLedger;
 use crate::forked::IN_PLACE_ENTRIES_MAX;
-use crate::python::buffer::slice_bytes;
-use crate::python::call::{detached, lock};
-use crate::python::ledger::{FixLedger, LedgerHandle};
-use crate::python::recording::RecordingHandle;
-use crate::python::replica::{ReplicaHandle, closed};
-use crate::python::session_index::RecordIndexHandle;
-use crate::sequencer::recording::Recording;
+use crate::recording::Recording;
+use crate::rows::event_bytes;
+use crate::shared_replica::{SharedReplica, closed};
 use engine::logic::ROW_INDEX;
 use engine::rows::EventRow;
 use journal_io::broadcast::Transmitter;
-use pyo3::prelude::*;
 use recorder::ledger::Record;
+use recorder::session_index::RecordIndex;
 use recorder::span::Span;
 use sequencer::replica::Replica;
+use sequencer_io::error::Error;
+use sequencer_io::lock::lock;
+use std::io;
 use std::mem::take;
-use std::path::PathBuf;
-use std::sync::{Mutex, MutexGuard};
+use std::path::Path;
+use std::sync::{Arc, Mutex, MutexGuard};
 
 /// Size of the ring through which local readers get the events that are not committed yet.
 const RING_BYTES: usize = 8 << 20;
 
 /// The records up to a position, each captured session with its event number there, and their checkpoints.
-type Checkpoints = (Vec<SealedRecord>, Vec<(u32, u64)>, Capture);
+pub type Checkpoints<S> = (Vec<SealedRecord>, Vec<(u32, u64)>, Capture<S>);
 
 /// A session and its number of events, or session 0 and a seq.
-type Position = (u32, u64);
+pub type Position = (u32, u64);
 
-#[pyclass(frozen, module = "seriatim._core.follower")]
+/// Turns executed blocks into the records of an event log, and delivers their events to its readers.
 pub struct EventOutput {
-    ledger: Py<LedgerHandle>,
-    recording: Py<RecordingHandle>,
-    backlog: Py<Backlog>,
+    ledger: Arc<Mutex<FixLedger>>,
+    recording: Arc<Mutex<Recording>>,
+    backlog: Arc<Backlog>,
     state: Mutex<State>,
-    /// Locked only to add or take one, so that Python can check them while blocks are executed.
+    /// Locked only to add or take one, so that another thread can check them while blocks are executed.
     wakeups: Mutex<Wakeups>,
 }
 
-/// The reasons for which Python was woken.
+/// The reasons for which the backlog's waiter was woken.
 #[derive(Default)]
 struct Wakeups {
     reached: Vec<Position>,
@@ -52,9 +52,9 @@ struct Wakeups {
 struct State {
     records: RecordQueue,
     ring: Option<Transmitter>,
-    streams: Vec<Py<LiveStream>>,
+    streams: Vec<Arc<LiveStream>>,
     recipients: Recipients,
-    /// Python is woken once for each of these, when the replica reaches it.
+    /// The waiter is woken once for each of these, when the replica reaches it.
     awaited: Vec<Position>,
     events: usize,
     message: Vec<u8>,
@@ -74,12 +74,12 @@ impl State {
     }
 }
 
-pub struct LockedOutput<'a>(&'a EventOutput, MutexGuard<'a, State>);
+pub(super) struct LockedOutput<'a>(&'a EventOutput, MutexGuard<'a, State>);
 
 impl LockedOutput<'_> {
     /// Prepares for blocks of this epoch.
     pub fn begin_run(&mut self, epoch: Option<u32>) -> EventRun<'_> {
-        let (ledger, recording) = (self.0.ledger.get().lock(), self.0.recording.get().lock());
+        let (ledger, recording) = (lock(&self.0.ledger), lock(&self.0.recording));
         let mut run = EventRun { state: &mut self.1, output: self.0, ledger, recording, starts: [0; 4] };
         if run.state.records.ends_before(epoch) {
             run.seal();
@@ -91,7 +91,7 @@ impl LockedOutput<'_> {
 }
 
 /// The output while blocks are executed.
-pub struct EventRun<'a> {
+pub(super) struct EventRun<'a> {
     state: &'a mut State,
     output: &'a EventOutput,
     ledger: MutexGuard<'a, FixLedger>,
@@ -108,7 +108,7 @@ impl EventRun<'_> {
         let (open, state) = (&mut self.recording.output, &mut *self.state);
         let (rows, terms) = (&open.events[events..], &open.terms[terms..]);
         let (eventless, commands) = (&open.eventless[eventless..], &open.gateway_commands[commands..]);
-        span.encode(slice_bytes(rows), size_of::<EventRow>(), 0, terms, &mut state.message);
+        span.encode(event_bytes(rows), size_of::<EventRow>(), 0, terms, &mut state.message);
         if let Some(ring) = &mut state.ring {
             let lengths = [state.message.len(), attribution.len()].map(|length| (length as u32).to_le_bytes());
             ring.transmit(span.next_seq - 1, &[lengths.as_flattened(), &state.message, &attribution, commands]);
@@ -117,7 +117,7 @@ impl EventRun<'_> {
         let run =
             ExecutedRun { span, blocks, rows, terms, record: &state.message, attribution: &attribution, commands };
         let stream_count = state.streams.len();
-        state.streams.retain(|stream| stream.get().deliver(&run, replica, &mut state.recipients));
+        state.streams.retain(|stream| stream.deliver(&run, replica, &mut state.recipients));
         if state.streams.len() < stream_count {
             lock(&self.output.wakeups).has_detached = true;
             self.output.backlog().wakeup.wake();
@@ -150,97 +150,98 @@ impl EventRun<'_> {
             let (rows, eventless, commands) = (&open.events, &record.eventless, &record.gateway_commands);
             let (seqs, content) =
                 (span.first_seq..span.next_seq, Record { rows, eventless, commands, epoch: span.epoch });
-            record.session_index = Some(RecordIndexHandle::of(seqs, content, open.first_events));
+            record.session_index = Some(RecordIndex::new(seqs, content, event_bytes(rows), open.first_events));
         } else {
             (record.sessions, record.first_events) = (open.sessions, open.first_events);
         }
-        span.encode(slice_bytes(&open.events), size_of::<EventRow>(), 0, &open.terms, &mut record.data);
+        span.encode(event_bytes(&open.events), size_of::<EventRow>(), 0, &open.terms, &mut record.data);
         self.recording.begin_record(open.events);
         self.state.records.push(span, record, self.output.backlog());
     }
 }
 
 impl EventOutput {
-    pub fn lock(&self) -> LockedOutput<'_> {
-        LockedOutput(self, lock(&self.state))
-    }
-
-    pub fn seal(&self) {
-        self.lock().begin_run(None).seal();
-    }
-
-    pub fn backlog(&self) -> &Backlog {
-        self.backlog.get()
-    }
-}
-
-#[pymethods]
-impl EventOutput {
-    #[new]
-    fn new(recording: Py<RecordingHandle>, ledger: Py<LedgerHandle>, backlog: Py<Backlog>) -> Self {
-        recording.get().lock().begin_record(Vec::new());
+    /// Creates an output whose first record begins with the next block.
+    pub fn new(recording: Arc<Mutex<Recording>>, ledger: Arc<Mutex<FixLedger>>, backlog: Arc<Backlog>) -> Self {
+        lock(&recording).begin_record(Vec::new());
         Self { ledger, recording, backlog, state: Mutex::default(), wakeups: Mutex::default() }
     }
 
-    fn open_ring(&self, py: Python<'_>, folder: PathBuf, last_seq: u64) -> PyResult<()> {
-        let ring = Transmitter::create(&folder, RING_BYTES, last_seq)?;
-        py.detach(|| lock(&self.state).ring = Some(ring));
+    /// Also passes the events after `last_seq` to the local readers of the event log in `folder`.
+    pub fn open_ring(&self, folder: &Path, last_seq: u64) -> io::Result<()> {
+        let ring = Transmitter::create(folder, RING_BYTES, last_seq)?;
+        lock(&self.state).ring = Some(ring);
         Ok(())
     }
 
-    fn take_records(&self, py: Python<'_>) -> PyResult<Vec<SealedRecord>> {
-        detached(py, || {
-            let mut output = self.lock();
-            output.begin_run(None).seal();
-            Ok(take(&mut output.1.records.sealed))
-        })
+    /// Closes that ring. Its readers continue with the files.
+    pub fn close_ring(&self) {
+        lock(&self.state).ring = None;
     }
 
-    #[pyo3(signature = (replica, *, of_all))]
-    fn capture_checkpoints(&self, py: Python<'_>, replica: &ReplicaHandle, of_all: bool) -> PyResult<Checkpoints> {
-        detached(py, || {
-            let (mut output, forks, replica) = (self.lock(), replica.is_live(), replica.lock());
-            let (replica, mut run) = (replica.as_deref().ok_or_else(closed)?, output.begin_run(None));
-            run.seal();
-            if of_all {
-                run.ledger.prune(replica);
-            }
-            let sessions = run.ledger.take_due(of_all);
-            let capture = Capture::checkpoints(replica, &run.ledger, &sessions, of_all, forks);
-            Ok((take(&mut run.state.records.sealed), sessions, capture))
-        })
+    /// Returns the records since the last call, up to the replica's position.
+    pub fn take_records(&self) -> Vec<SealedRecord> {
+        let mut output = self.lock();
+        output.begin_run(None).seal();
+        take(&mut output.1.records.sealed)
     }
 
-    fn add_stream(&self, py: Python<'_>, stream: Py<LiveStream>) {
-        py.detach(|| {
-            let streams = &mut lock(&self.state).streams;
-            streams.retain(|other| other.get().is_attached());
-            streams.push(stream);
-        });
+    /// Like [`EventOutput::take_records`], and captures the checkpoints that are due at that position. With `of_all`
+    /// these are those of all named sessions, followed by the venue's.
+    pub fn capture_checkpoints<S: for<'a> From<&'a Replica>>(
+        &self,
+        replica: &SharedReplica,
+        of_all: bool,
+    ) -> Result<Checkpoints<S>, Error> {
+        let (mut output, forks, replica) = (self.lock(), replica.is_live(), replica.lock());
+        let (replica, mut run) = (replica.as_deref().ok_or_else(closed)?, output.begin_run(None));
+        run.seal();
+        if of_all {
+            run.ledger.prune(replica);
+        }
+        let sessions = run.ledger.take_due(of_all);
+        let capture = Capture::checkpoints(replica, &run.ledger, &sessions, of_all, forks);
+        Ok((take(&mut run.state.records.sealed), sessions, capture))
     }
 
-    fn wake_at(&self, py: Python<'_>, replica: &ReplicaHandle, awaited: Vec<Position>) {
-        py.detach(|| {
-            let mut state = lock(&self.state);
-            lock(&self.wakeups).reached.reserve(awaited.len());
-            state.awaited = awaited;
-            if let Some(replica) = replica.lock().as_deref() {
-                state.wake_if_reached(replica, self);
-            }
-        });
+    /// Delivers each further run to a stream, until that detaches.
+    pub fn add_stream(&self, stream: Arc<LiveStream>) {
+        let streams = &mut lock(&self.state).streams;
+        streams.retain(|other| other.is_attached());
+        streams.push(stream);
     }
 
-    fn take_wakeups(&self) -> (Vec<Position>, bool) {
+    /// Wakes the backlog's waiter once for each position, when the replica has reached it. Replaces the earlier list.
+    pub fn wake_at(&self, replica: &SharedReplica, awaited: Vec<Position>) {
+        let mut state = lock(&self.state);
+        lock(&self.wakeups).reached.reserve(awaited.len());
+        state.awaited = awaited;
+        if let Some(replica) = replica.lock().as_deref() {
+            state.wake_if_reached(replica, self);
+        }
+    }
+
+    /// Returns the positions that were reached since the last call, and whether a stream has detached. It never waits
+    /// for the execution of blocks.
+    pub fn take_wakeups(&self) -> (Vec<Position>, bool) {
         let mut wakeups = lock(&self.wakeups);
         (wakeups.reached.drain(..).collect(), take(&mut wakeups.has_detached))
     }
 
-    #[getter]
-    fn events(&self, py: Python<'_>) -> usize {
-        py.detach(|| lock(&self.state).events)
+    /// Returns the number of events so far.
+    pub fn events(&self) -> usize {
+        lock(&self.state).events
     }
 
-    fn close_ring(&self, py: Python<'_>) {
-        py.detach(|| lock(&self.state).ring = None);
+    pub(super) fn lock(&self) -> LockedOutput<'_> {
+        LockedOutput(self, lock(&self.state))
+    }
+
+    pub(super) fn seal(&self) {
+        self.lock().begin_run(None).seal();
+    }
+
+    pub(super) fn backlog(&self) -> &Backlog {
+        &self.backlog
     }
 }

@@ -1,16 +1,13 @@
 //! The stream of a remote follower that has caught up. It gets each run of blocks, or its events, as soon as that is
-//! executed. Back pressure, a spent quota or a loss of access detach it, and Python continues from its position.
+//! executed. Back pressure, a spent quota or a loss of access detach it, and the replay service takes over.
 
-use super::outbox::Outbox;
-use crate::python::buffer::slice_bytes;
-use crate::python::bus::SelectionHandle;
-use crate::python::call::lock;
-use crate::python::replica::has_users;
-use crate::python::tls::tls::Tunnel;
+use super::outbox::{Outbox, Publication};
+use crate::access::has_users;
+use crate::rows::event_bytes;
+use aeron_tls::tunnel::Tunnel;
 use engine::downgrade::downgrade_row;
 use engine::rows::EventRow;
 use messages::SBE_SCHEMA_VERSION;
-use pyo3::prelude::*;
 use recorder::excerpt::{Excerpt, is_service_of};
 use recorder::instrument_rows::InstrumentRow;
 use recorder::pieces::{ATTRIBUTION_MARK, COMMANDS_MARK, PIECE_BYTES, Pieces};
@@ -21,13 +18,14 @@ use sequencer::log::block::{SealedBlock, split};
 use sequencer::log::publish::Publish;
 use sequencer::replica::Replica;
 use sequencer::session::users::{OPERATOR, UserName};
+use sequencer_io::lock::lock;
 use std::collections::BTreeSet;
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 
 const PIECE_ROWS: usize = PIECE_BYTES / size_of::<EventRow>();
 
 /// Blocks that have just been executed, and their events.
-pub struct ExecutedRun<'a> {
+pub(super) struct ExecutedRun<'a> {
     pub span: Span,
     pub blocks: &'a [u8],
     pub rows: &'a [EventRow],
@@ -40,7 +38,7 @@ pub struct ExecutedRun<'a> {
 
 /// The sessions for which a run has replies. They are found once for all streams that wait for replies.
 #[derive(Default)]
-pub struct Recipients {
+pub(super) struct Recipients {
     /// Identifies the run.
     next_seq: u64,
     sessions: Vec<u32>,
@@ -48,7 +46,7 @@ pub struct Recipients {
 
 impl Recipients {
     /// Returns true if the selection has no topic, and the run no reply for it.
-    pub fn exclude(&mut self, selection: &Selection, run: &ExecutedRun) -> bool {
+    fn exclude(&mut self, selection: &Selection, run: &ExecutedRun) -> bool {
         if !selection.topics.as_ref().is_some_and(BTreeSet::is_empty) {
             return false;
         }
@@ -62,23 +60,31 @@ impl Recipients {
     }
 }
 
-/// A follower's request; `Subscription` in `recorder/replay/session.py`.
-#[derive(FromPyObject)]
-struct Subscription {
-    user: UserName,
-    has_key: bool,
-    wants_events: bool,
-    wants_attribution: bool,
-    wants_commands: bool,
-    selection: Option<Py<SelectionHandle>>,
-    schema_version: u16,
-    is_selective: bool,
-    is_private: bool,
+/// A follower's request.
+pub struct Subscription {
+    /// The user as whom it reads.
+    pub user: UserName,
+    /// True if it has proved a key. Otherwise it is served only while the venue has no users.
+    pub has_key: bool,
+    /// True for events, false for blocks.
+    pub wants_events: bool,
+    /// True if each record's attribution precedes it.
+    pub wants_attribution: bool,
+    /// True if each record's bus commands precede it.
+    pub wants_commands: bool,
+    /// The messages that it gets; the others are omitted.
+    pub selection: Option<Selection>,
+    /// The schema version to which rows are downgraded.
+    pub schema_version: u16,
+    /// True if it gets only the selected messages, and no other events.
+    pub is_selective: bool,
+    /// True if the selected messages are also limited to those that the user may read.
+    pub is_private: bool,
 }
 
 struct Stream {
     outbox: Outbox,
-    tunnel: Option<Py<Tunnel>>,
+    tunnel: Option<Arc<Mutex<Tunnel>>>,
     subscription: Subscription,
     next_seq: u64,
     is_attached: bool,
@@ -112,8 +118,7 @@ impl Stream {
             return blocks.for_each(|block| self.write(block));
         }
         let mut excerpt = std::mem::take(&mut self.excerpt);
-        let selection = self.subscription.selection.as_ref().map(|handle| &handle.get().0);
-        match selection {
+        match &self.subscription.selection {
             Some(selection) if self.subscription.is_private => {
                 let (user, record) = (&self.subscription.user, (run.rows, run.commands, run.attribution));
                 excerpt.fill_private(selection, user, record, |session| is_service_of(replica, user, session));
@@ -181,7 +186,7 @@ impl Stream {
 
     fn write_pieces(&mut self, span: Span, rows: &[EventRow], terms: &[InstrumentRow]) {
         let mut pieces = std::mem::take(&mut self.pieces);
-        pieces.split_record(span, slice_bytes(rows), terms, |message| self.write(message));
+        pieces.split_record(span, event_bytes(rows), terms, |message| self.write(message));
         self.pieces = pieces;
     }
 
@@ -191,8 +196,8 @@ impl Stream {
         }
         self.sent_bytes += message.len();
         let Some(tunnel) = &self.tunnel else { return self.outbox.send(message) };
-        let mut tunnel = lock(&tunnel.get().0);
-        tunnel.offer(message, PIECE_BYTES); // no packet is pending, and Python ends a session whose tunnel breaks
+        let mut tunnel = lock(tunnel);
+        tunnel.offer(message, PIECE_BYTES); // no packet is pending, and the service ends a session whose tunnel breaks
         while let Some(packet) = tunnel.packet(PIECE_BYTES) {
             self.outbox.send(packet);
             tunnel.sent();
@@ -204,12 +209,12 @@ impl Stream {
     }
 }
 
-#[pyclass(frozen, module = "seriatim._core.follower")]
+/// Sends to a follower as blocks are executed. Until it is detached, nothing else may send on its publication.
 pub struct LiveStream(Mutex<Stream>);
 
 impl LiveStream {
     /// Sends a run. Returns false once the stream is detached.
-    pub fn deliver(&self, run: &ExecutedRun, replica: &Replica, recipients: &mut Recipients) -> bool {
+    pub(super) fn deliver(&self, run: &ExecutedRun, replica: &Replica, recipients: &mut Recipients) -> bool {
         let stream = &mut *lock(&self.0);
         stream.is_attached = stream.is_attached && run.span.first_seq <= stream.next_seq && stream.may_send(replica);
         if stream.is_attached && run.span.next_seq > stream.next_seq {
@@ -219,19 +224,16 @@ impl LiveStream {
         }
         stream.is_attached
     }
-}
 
-#[pymethods]
-impl LiveStream {
-    #[new]
-    fn new(
-        gate_address: usize,
-        tunnel: Option<Py<Tunnel>>,
+    /// Creates a stream that continues at `next_seq`. It needs a quota before the first run.
+    pub fn new(
+        publication: Box<dyn Publication>,
+        tunnel: Option<Arc<Mutex<Tunnel>>>,
         subscription: Subscription,
         next_seq: u64,
-    ) -> PyResult<Self> {
-        Ok(Self(Mutex::new(Stream {
-            outbox: Outbox::new(gate_address)?,
+    ) -> Self {
+        Self(Mutex::new(Stream {
+            outbox: Outbox::new(publication),
             tunnel,
             subscription,
             next_seq,
@@ -243,35 +245,39 @@ impl LiveStream {
             excerpt: Excerpt::default(),
             downgraded: Vec::new(),
             skipped: None,
-        })))
+        }))
     }
 
-    #[getter]
-    fn next_seq(&self) -> u64 {
+    /// Returns the seq after the last that was sent or queued.
+    pub fn next_seq(&self) -> u64 {
         lock(&self.0).next_seq
     }
 
-    #[getter]
+    /// Returns true while the stream gets each run.
     pub fn is_attached(&self) -> bool {
         lock(&self.0).is_attached
     }
 
-    fn send(&self, message: &[u8]) {
+    /// Sends a message between two runs, such as a heartbeat.
+    pub fn send(&self, message: &[u8]) {
         let mut stream = lock(&self.0);
         stream.write_skipped();
         stream.write(message);
         stream.flush();
     }
 
-    fn take_sent_bytes(&self) -> usize {
+    /// Returns the bytes sent since the last call.
+    pub fn take_sent_bytes(&self) -> usize {
         std::mem::take(&mut lock(&self.0).sent_bytes)
     }
 
-    fn set_quota(&self, quota_bytes: usize) {
+    /// Allows this many bytes between two calls of [`LiveStream::take_sent_bytes`].
+    pub fn set_quota(&self, quota_bytes: usize) {
         lock(&self.0).quota_bytes = quota_bytes;
     }
 
-    fn detach(&self) -> Option<Vec<Vec<u8>>> {
+    /// Stops sending. Returns the unsent packets, which are already encrypted; `None` if the follower is gone.
+    pub fn detach(&self) -> Option<Vec<Vec<u8>>> {
         let mut stream = lock(&self.0);
         stream.write_skipped();
         stream.flush();

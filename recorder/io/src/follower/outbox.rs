@@ -1,15 +1,11 @@
 //! A publication with a queue, so that its sender never waits for a subscriber.
 
-use crate::aeron::NativePublication;
-use crate::python::buffer::Buffer;
-use crate::python::call::lock;
 use aeron_io::sys::{
     AERON_PUBLICATION_ADMIN_ACTION, AERON_PUBLICATION_BACK_PRESSURED, AERON_PUBLICATION_NOT_CONNECTED,
 };
 use marketdata::lag::LagReport;
-use pyo3::exceptions::PyValueError;
-use pyo3::prelude::*;
 use sequencer_io::clock::steady_ns;
+use sequencer_io::lock::lock;
 use std::collections::VecDeque;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
@@ -24,9 +20,18 @@ const STALL_TIMEOUT: Duration = Duration::from_secs(2);
 const RETRIES_PER_STALL: u32 = 64;
 const RETRY_INTERVAL: Duration = Duration::from_micros(500);
 
+/// An Aeron publication that has no other sender.
+pub trait Publication: Send {
+    /// Offers a message without waking its readers. Returns the new position, or one of Aeron's negative codes.
+    fn offer(&mut self, message: &[u8]) -> i64;
+
+    /// Wakes the readers of the messages offered so far.
+    fn wake(&mut self);
+}
+
 /// Sends messages, and queues them under back pressure. Without a subscriber it discards them.
-pub struct Outbox {
-    publication: NativePublication,
+pub(super) struct Outbox {
+    publication: Box<dyn Publication>,
     queue: VecDeque<Vec<u8>>,
     queued_bytes: usize,
     /// Brings a queued message up to date before it is offered.
@@ -42,13 +47,9 @@ pub struct Outbox {
 }
 
 impl Outbox {
-    /// Takes over the sending on a publication of `seriatim.aeron`, given the address of its gate.
-    pub fn new(gate_address: usize) -> PyResult<Self> {
-        // SAFETY: the Python caller holds the publication, and so its gate, during this call.
-        let publication = unsafe { NativePublication::new(gate_address) };
-        let publication = publication.ok_or_else(|| PyValueError::new_err("expected a publication"))?;
+    pub fn new(publication: Box<dyn Publication>) -> Self {
         let (queue, queued_bytes, stalled_at, sent, woken_for, dropped, refusal) = Default::default();
-        Ok(Self { publication, queue, queued_bytes, renew: |_| {}, stalled_at, sent, woken_for, dropped, refusal })
+        Self { publication, queue, queued_bytes, renew: |_| {}, stalled_at, sent, woken_for, dropped, refusal }
     }
 
     /// Sends or queues a message. Call [`Outbox::flush`] after the last one.
@@ -102,10 +103,16 @@ impl Outbox {
 }
 
 /// An outbox for market data, which drops its queue if that grows too large or too old.
-#[pyclass(frozen, name = "Outbox", module = "seriatim._core.follower")]
-pub struct OutboxHandle(Mutex<Outbox>);
+pub struct MarketOutbox(Mutex<Outbox>);
 
-impl OutboxHandle {
+impl MarketOutbox {
+    /// Takes over the sending on a publication.
+    pub fn new(publication: Box<dyn Publication>) -> Self {
+        let renew = |message: &mut [u8]| LagReport::renew(message, steady_ns());
+        Self(Mutex::new(Outbox { renew, ..Outbox::new(publication) }))
+    }
+
+    /// Sends or queues packets, and wakes the subscribers once.
     pub fn send_all<'a>(&self, packets: impl Iterator<Item = &'a [u8]>) {
         let mut outbox = lock(&self.0);
         if !outbox.flush() && outbox.queued_bytes > QUEUED_BYTES_MAX {
@@ -116,25 +123,12 @@ impl OutboxHandle {
     }
 
     /// Sends queued packets. If some remain, returns the time until the next attempt.
-    pub fn retry(&self) -> Option<Duration> {
+    pub(super) fn retry(&self) -> Option<Duration> {
         (!self.flush()).then(|| RETRY_INTERVAL.max(lock(&self.0).stalled_for() / RETRIES_PER_STALL))
     }
-}
 
-#[pymethods]
-impl OutboxHandle {
-    #[new]
-    fn new(gate_address: usize) -> PyResult<Self> {
-        let renew = |message: &mut [u8]| LagReport::renew(message, steady_ns());
-        Ok(Self(Mutex::new(Outbox { renew, ..Outbox::new(gate_address)? })))
-    }
-
-    fn send(&self, py: Python<'_>, data: Buffer<'_, u8>, offsets: Buffer<'_, u64>, lengths: Buffer<'_, u64>) {
-        let (data, bounds) = (&*data, offsets.iter().zip(lengths.iter()));
-        py.detach(|| self.send_all(bounds.map(|(&offset, &length)| &data[offset as usize..][..length as usize])));
-    }
-
-    fn flush(&self) -> bool {
+    /// Sends queued packets. Returns true if none remains.
+    pub fn flush(&self) -> bool {
         let mut outbox = lock(&self.0);
         if !outbox.flush() && outbox.stalled_for() > STALL_TIMEOUT {
             outbox.dropped += outbox.take_queue().len();
@@ -142,18 +136,18 @@ impl OutboxHandle {
         outbox.queue.is_empty()
     }
 
-    #[getter]
-    fn sent(&self) -> usize {
+    /// Returns the number of packets sent.
+    pub fn sent(&self) -> usize {
         lock(&self.0).sent
     }
 
-    #[getter]
-    fn dropped(&self) -> usize {
+    /// Returns the number of packets dropped from the queue.
+    pub fn dropped(&self) -> usize {
         lock(&self.0).dropped
     }
 
-    #[getter]
-    fn has_failed(&self) -> bool {
+    /// Returns true if the last discarded packet was refused for another reason than a lack of subscribers.
+    pub fn has_failed(&self) -> bool {
         lock(&self.0).refusal < AERON_PUBLICATION_NOT_CONNECTED
     }
 }

@@ -1,17 +1,16 @@
 //! The publisher's output: packets go to the feed's channels and the public log's next record.
 
-use super::outbox::OutboxHandle;
+use super::outbox::MarketOutbox;
 use super::records::{Backlog, RecordQueue, SealedRecord};
-use crate::python::call::lock;
-use crate::python::marketdata::{Market, MarketHandle};
+use crate::market::Market;
 use marketdata::lag::{HEARTBEAT_BYTES, LagReport, LagTracker};
 use marketdata::limits::LAG_MAX_NS;
 use marketdata::packet::ALIGNMENT;
-use pyo3::prelude::*;
 use recorder::span::Span;
 use sequencer_io::clock::steady_ns;
+use sequencer_io::lock::lock;
 use std::mem::take;
-use std::sync::{Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
 /// The pseudo-session under which the public log indexes message numbers.
@@ -19,13 +18,13 @@ const INDEX_SESSION: u32 = 0;
 /// The longest interval between heartbeats while there are messages, because only heartbeats carry the lag.
 const BUSY_HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 
-#[pyclass(frozen, module = "seriatim._core.follower")]
+/// Sends the packets of executed blocks and the heartbeats, and turns the packets into the records of a public log.
 pub struct MarketOutput {
-    market: Py<MarketHandle>,
-    backlog: Py<Backlog>,
+    market: Arc<Mutex<Market>>,
+    backlog: Arc<Backlog>,
     heartbeat_interval: Duration,
     /// If true, the agent never parks.
-    pub spins: bool,
+    pub(super) spins: bool,
     state: Mutex<State>,
 }
 
@@ -35,7 +34,7 @@ struct State {
     /// The packets of the open record, and the number of their first message.
     packets: Vec<u8>,
     first_number: Option<u64>,
-    outboxes: Vec<Py<OutboxHandle>>,
+    outboxes: Vec<Arc<MarketOutbox>>,
     sends_heartbeats: bool,
     heartbeat_at: Option<Instant>,
     /// True if messages were sent since the last heartbeat was due.
@@ -48,7 +47,7 @@ struct State {
 
 impl State {
     fn send<'a>(&mut self, packets: impl Iterator<Item = &'a [u8]> + Clone) {
-        self.outboxes.iter().for_each(|outbox| outbox.get().send_all(packets.clone()));
+        self.outboxes.iter().for_each(|outbox| outbox.send_all(packets.clone()));
     }
 
     fn seal(&mut self, backlog: &Backlog) {
@@ -61,12 +60,12 @@ impl State {
     }
 }
 
-pub struct LockedOutput<'a>(&'a MarketOutput, MutexGuard<'a, State>);
+pub(super) struct LockedOutput<'a>(&'a MarketOutput, MutexGuard<'a, State>);
 
 impl LockedOutput<'_> {
     /// Prepares for blocks of this epoch.
     pub fn begin_run(&mut self, epoch: Option<u32>) -> MarketRun<'_> {
-        let (backlog, mut market) = (self.0.backlog(), self.0.market.get().lock());
+        let (backlog, mut market) = (self.0.backlog(), lock(&self.0.market));
         if self.1.records.ends_before(epoch) {
             self.1.seal(backlog);
         }
@@ -89,7 +88,7 @@ impl LockedOutput<'_> {
             (due_in, self.1.heartbeat_at) = (interval, Some(Instant::now()));
             self.send_heartbeat();
         }
-        self.1.outboxes.iter().filter_map(|outbox| outbox.get().retry()).fold(due_in, Duration::min)
+        self.1.outboxes.iter().filter_map(|outbox| outbox.retry()).fold(due_in, Duration::min)
     }
 
     /// A publisher that lags and has no messages falls silent, because receivers of earlier releases notice only that.
@@ -97,7 +96,7 @@ impl LockedOutput<'_> {
         let (state, mut heartbeat, uptime_ns) = (&mut *self.1, [0; HEARTBEAT_BYTES], steady_ns());
         let (lag_ns, is_busy) = (state.lag.lag_ns(uptime_ns), take(&mut state.is_busy));
         if state.sends_heartbeats && (is_busy || lag_ns < LAG_MAX_NS) {
-            self.0.market.get().lock().packets.heartbeat(heartbeat.first_chunk_mut().expect("it begins with a header"));
+            lock(&self.0.market).packets.heartbeat(heartbeat.first_chunk_mut().expect("it begins with a header"));
             LagReport { lag_ns, uptime_ns }.write(&mut heartbeat);
             state.send([&heartbeat[..]].into_iter());
         }
@@ -105,7 +104,7 @@ impl LockedOutput<'_> {
 }
 
 /// The output while blocks are executed. The market stays locked, so that no snapshot overtakes the packets.
-pub struct MarketRun<'a> {
+pub(super) struct MarketRun<'a> {
     state: &'a mut State,
     backlog: &'a Backlog,
     first_number: u64,
@@ -131,63 +130,65 @@ impl MarketRun<'_> {
 }
 
 impl MarketOutput {
-    pub fn lock(&self) -> LockedOutput<'_> {
-        LockedOutput(self, lock(&self.state))
-    }
-
-    pub fn seal(&self) {
-        lock(&self.state).seal(self.backlog());
-    }
-
-    pub fn backlog(&self) -> &Backlog {
-        self.backlog.get()
-    }
-}
-
-#[pymethods]
-impl MarketOutput {
-    #[new]
-    #[pyo3(signature = (market, backlog, heartbeat_interval_s, *, index, spins))]
-    fn new(market: Py<MarketHandle>, backlog: Py<Backlog>, heartbeat_interval_s: f64, index: u64, spins: bool) -> Self {
-        let heartbeat_interval = Duration::try_from_secs_f64(heartbeat_interval_s).unwrap_or(Duration::MAX);
-        market.get().lock().is_live = true;
+    /// Creates the output of a market that has seen the blocks up to `index`. With `spins`, the agent never parks.
+    pub fn new(
+        market: Arc<Mutex<Market>>,
+        backlog: Arc<Backlog>,
+        heartbeat_interval: Duration,
+        index: u64,
+        spins: bool,
+    ) -> Self {
+        lock(&market).is_live = true;
         let mut state = State::default();
         state.lag.advance(index);
         state.lag.mark(index, steady_ns() - LAG_MAX_NS); // stale, until it has seen the journal's end and reached it
         Self { market, backlog, heartbeat_interval, spins, state: Mutex::new(state) }
     }
 
-    fn mark_end(&self, py: Python<'_>, index: u64, seen_ns: i64) {
-        py.detach(|| self.lock().mark_end(index, seen_ns));
+    /// Records that the journal ended with block `index` at `seen_ns`, on the steady clock.
+    pub fn mark_end(&self, index: u64, seen_ns: i64) {
+        self.lock().mark_end(index, seen_ns);
     }
 
-    fn set_in_sync_until(&self, py: Python<'_>, time_ns: i64) {
-        py.detach(|| lock(&self.state).in_sync_until_ns = Some(time_ns));
+    /// Sets the time after which a member's journal may lack what its cluster has committed.
+    pub fn set_in_sync_until(&self, time_ns: i64) {
+        lock(&self.state).in_sync_until_ns = Some(time_ns);
     }
 
-    #[getter]
-    fn lag_ns(&self, py: Python<'_>) -> i64 {
-        py.detach(|| lock(&self.state).lag.lag_ns(steady_ns()))
+    /// Returns the time since the executed blocks were last known to be all that the venue had committed.
+    pub fn lag_ns(&self) -> i64 {
+        lock(&self.state).lag.lag_ns(steady_ns())
     }
 
-    fn set_outboxes(&self, py: Python<'_>, outboxes: Vec<Py<OutboxHandle>>) {
-        py.detach(|| std::mem::replace(&mut lock(&self.state).outboxes, outboxes));
+    /// Replaces the channels of the feed.
+    pub fn set_outboxes(&self, outboxes: Vec<Arc<MarketOutbox>>) {
+        let _previous = std::mem::replace(&mut lock(&self.state).outboxes, outboxes); // freed without the lock
     }
 
-    #[pyo3(signature = (*, sends_heartbeats))]
-    fn maintain(&self, py: Python<'_>, sends_heartbeats: bool) -> f64 {
-        py.detach(|| {
-            let mut output = self.lock();
-            output.1.sends_heartbeats = sends_heartbeats;
-            output.maintain().as_secs_f64()
-        })
+    /// Sends queued packets, and a heartbeat if one is due. Returns the time until the next call is due. An agent that
+    /// follows a ring does the same, with the last value of `sends_heartbeats`.
+    pub fn maintain(&self, sends_heartbeats: bool) -> Duration {
+        let mut output = self.lock();
+        output.1.sends_heartbeats = sends_heartbeats;
+        output.maintain()
     }
 
-    fn take_records(&self, py: Python<'_>) -> Vec<SealedRecord> {
-        py.detach(|| {
-            let mut state = lock(&self.state);
-            state.seal(self.backlog());
-            take(&mut state.records.sealed)
-        })
+    /// Returns the records since the last call, up to the replica's position.
+    pub fn take_records(&self) -> Vec<SealedRecord> {
+        let mut state = lock(&self.state);
+        state.seal(self.backlog());
+        take(&mut state.records.sealed)
+    }
+
+    pub(super) fn lock(&self) -> LockedOutput<'_> {
+        LockedOutput(self, lock(&self.state))
+    }
+
+    pub(super) fn seal(&self) {
+        lock(&self.state).seal(self.backlog());
+    }
+
+    pub(super) fn backlog(&self) -> &Backlog {
+        &self.backlog
     }
 }

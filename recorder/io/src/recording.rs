@@ -1,7 +1,6 @@
 //! A recording: the events of blocks as rows, each session's first command and event numbers in them, and the
 //! state hashes of recent seqs.
 
-use super::replica::apply_block;
 use dataset::attribution::{Attributor, Senders};
 use engine::event::Event;
 use engine::logic::EVENT_NUMBERS;
@@ -15,6 +14,7 @@ use sequencer::log::frame::SequencedFrame;
 use sequencer::replica::Replica;
 use sequencer::replica::recipients::for_each_recipient;
 use sequencer_io::error::Error;
+use sequencer_io::replica::apply_block;
 
 /// Number of state hashes kept, one per command. A busy node executes far fewer commands between two hash checks.
 const HASHES_KEPT: usize = 1 << 20;
@@ -53,7 +53,8 @@ pub struct Recorded {
 #[derive(Default)]
 pub struct Recording {
     /// The record that is being filled.
-    pub output: Recorded,
+    pub(crate) output: Recorded,
+    /// Names the users of events. Without it, only the senders of messages are attributed.
     pub attributor: Option<Attributor>,
     senders: Senders,
     seen: SeenSessions,
@@ -67,6 +68,7 @@ pub struct Recording {
 }
 
 impl Recording {
+    /// Creates a recording with space for the state hashes.
     pub fn new() -> Self {
         Self { hashes: vec![0; HASHES_KEPT].into_boxed_slice(), ..Self::default() }
     }
@@ -88,14 +90,14 @@ impl Recording {
     }
 
     /// Starts the next record, reusing the memory of `events`.
-    pub fn begin_record(&mut self, mut events: Vec<EventRow>) {
+    pub(crate) fn begin_record(&mut self, mut events: Vec<EventRow>) {
         events.clear();
         self.output = Recorded { events, ..Recorded::default() };
         self.records += 1;
     }
 
     /// Returns the attribution of the events since the last call.
-    pub fn attribution(&mut self, replica: &Replica) -> Vec<u8> {
+    pub(crate) fn attribution(&mut self, replica: &Replica) -> Vec<u8> {
         let mut attribution = self.attributor.as_mut().map(|it| it.take(replica)).unwrap_or_default();
         self.senders.drain_into(&mut attribution);
         attribution
@@ -103,7 +105,7 @@ impl Recording {
 
     /// Adds the frame that the replica has just executed.
     #[inline]
-    pub fn frame(&mut self, frame: &SequencedFrame, replica: &Replica) {
+    pub(crate) fn frame(&mut self, frame: &SequencedFrame, replica: &Replica) {
         let (session, number) = (frame.command.session, frame.command.number);
         self.hashes[frame.seq as usize % HASHES_KEPT] = replica.state_hash();
         self.last_seq = frame.seq;
