@@ -4,10 +4,12 @@
 #[cfg(not(target_os = "linux"))]
 compile_error!("Seriatim runs only on Linux. Build it there, or in a Linux container or virtual machine.");
 
+pub mod assembler;
 pub mod conductor;
 pub mod counters;
 pub mod driver_lock;
 pub mod flow;
+pub mod frame;
 pub mod idle;
 pub mod images;
 pub mod invoker;

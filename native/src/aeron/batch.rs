@@ -3,9 +3,9 @@
 use std::ffi::{c_int, c_void};
 use std::sync::PoisonError;
 
-use super::assembler::{Assembled, Assembler};
-use super::frame::Frame;
 use super::poller::Poller;
+use aeron_io::assembler::{Assembled, Assembler};
+use aeron_io::frame::Frame;
 use aeron_io::sys::*;
 use sequencer_io::error::Code;
 

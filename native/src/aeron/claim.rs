@@ -4,10 +4,10 @@
 //! `publication_unblock_timeout_ns`: it turns the claim into padding, and the space is later reused. Aeron's own commit
 //! would silently write there anyway.
 
-use super::frame::{Frame, HEADER_BYTES};
 use super::gate::{Gate, seriatim_gate_leave};
 use super::offer::enter;
 use super::resource::{Publication, to_code};
+use aeron_io::frame::{Frame, HEADER_BYTES};
 use aeron_io::sys::*;
 use sequencer_io::error::Code;
 

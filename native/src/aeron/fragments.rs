@@ -2,7 +2,7 @@
 
 use std::ffi::{c_int, c_void};
 
-use super::frame::{Frame, HEADER_BYTES};
+use aeron_io::frame::{Frame, HEADER_BYTES};
 use aeron_io::sys::*;
 
 /// Fragments per block. A longer poll takes several blocks.

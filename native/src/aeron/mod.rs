@@ -1,13 +1,11 @@
 //! Native support for the Python bindings to Aeron: safe handles, and many messages per call.
 
-mod assembler;
 mod batch;
 mod bench;
 mod claim;
 mod counter;
 mod driver;
 mod fragments;
-mod frame;
 mod gate;
 mod images;
 mod inbox;

@@ -8,11 +8,11 @@
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 
-use super::assembler::Assembler;
 use super::fragments::FragmentBlock;
 use super::gate::{Gate, seriatim_gate_enter, seriatim_gate_leave};
 use super::images::ImageListLock;
 use super::resource::Resource;
+use aeron_io::assembler::Assembler;
 use aeron_io::sys::*;
 use sequencer_io::error::Code;
 

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::ops::Range;
 
-use super::frame::{BEGIN, END};
+use crate::frame::{BEGIN, END};
 
 /// The result of adding a fragment.
 pub enum Assembled<'a> {
@@ -31,6 +31,7 @@ pub struct Assembler {
 
 impl Assembler {
     /// Adds one fragment. `span` is the range of stream positions of its frame.
+    #[inline]
     pub fn take(&mut self, session_id: i32, flags: u8, fragment: &[u8], span: Range<i64>) -> Assembled<'_> {
         if flags & (BEGIN | END) == BEGIN | END {
             return Assembled::Whole;
