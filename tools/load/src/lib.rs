@@ -1,6 +1,7 @@
 //! Load generators for the benchmarks: one Aeron [`session`], many sessions on a [`link`], the same [`paced`] at a
-//! fixed rate, a [`fix_client`], a [`tcp_echo`], and [`websocket`] subscribers.
+//! fixed rate, a [`fix_client`], a [`tcp_echo`], [`websocket`] subscribers, and the [`baseline`] of raw Aeron.
 
+pub mod baseline;
 pub mod fix_client;
 pub mod link;
 pub mod messages;

@@ -102,30 +102,31 @@ struct InFlight {
 struct Generator<'a> {
     by_slot: Vec<InFlight>,
     samples: Samples<'a>,
-    clock: fn() -> i64,
     acked: u64,
     totals: Totals,
 }
 
-/// Sends the schedule from the sessions in `slots`. All times are those of `clock`.
+/// Sends the schedule from the sessions in `slots`. All times are those of `CLOCK_MONOTONIC`.
 pub fn run(
     shared: &SharedLink,
     slots: &[Slot],
     schedule: &Schedule,
     samples: Samples,
     progress: &Progress,
-    clock: fn() -> i64,
 ) -> Result<Totals, Error> {
+    // With the default slack every command would be sent 50 µs late.
+    // SAFETY: the call takes no pointer, and affects only this thread's timers.
+    unsafe { libc::prctl(libc::PR_SET_TIMERSLACK, 1_usize) };
     let mut by_slot = vec![InFlight::default(); slots.iter().max().map_or(0, |slot| slot + 1)];
     for &slot in slots {
         by_slot[slot].first_number = shared.lock()?.session(slot).next_number()?;
     }
     let totals = Totals { sent: 0, last_seq: 0, events: vec![0; 1 << u8::BITS] };
-    let (mut generator, mut active_ns) = (Generator { by_slot, samples, clock, acked: 0, totals }, clock());
+    let (mut generator, mut active_ns) = (Generator { by_slot, samples, acked: 0, totals }, monotonic_ns());
     loop {
         let mut link = shared.lock()?;
         generator.receive(&mut link, shared.now_ns())?;
-        let (now_ns, sent) = (clock(), generator.totals.sent);
+        let (now_ns, sent) = (monotonic_ns(), generator.totals.sent);
         if progress.acked.swap(generator.acked, Relaxed) != generator.acked {
             active_ns = now_ns;
         }
@@ -138,9 +139,17 @@ pub fn run(
         drop(link);
         let is_blocked = generator.totals.sent == sent && (sent < released || sent == end);
         let next_ns = schedule.due_ns((generator.totals.sent + 1).next_multiple_of(schedule.burst()) - 1);
-        let wait_ns = if is_blocked { WAIT_MAX_NS } else { (next_ns - clock()).clamp(0, WAIT_MAX_NS) };
+        let wait_ns = if is_blocked { WAIT_MAX_NS } else { (next_ns - monotonic_ns()).clamp(0, WAIT_MAX_NS) };
         shared.wait(&mut Wait::new(Goal::Ready, wait_ns, shared.now_ns()), i64::MAX)?;
     }
+}
+
+/// Reads the clock of Python's `time.monotonic_ns`, which all processes share.
+fn monotonic_ns() -> i64 {
+    let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
+    // SAFETY: `time` is valid for writes.
+    unsafe { libc::clock_gettime(libc::CLOCK_MONOTONIC, &raw mut time) };
+    time.tv_sec * 1_000_000_000 + time.tv_nsec
 }
 
 impl Generator<'_> {
@@ -179,7 +188,7 @@ impl Generator<'_> {
                 && let Some(command) = session.commands.pop_front()
             {
                 if let Some(acked_ns) = self.samples.acked_ns.get_mut(command as usize) {
-                    *acked_ns = (self.clock)() as u64;
+                    *acked_ns = monotonic_ns() as u64;
                 }
                 session.first_number += 1;
                 self.acked += 1;

@@ -138,19 +138,8 @@ impl PacedLoad {
         }
         let schedule = Schedule { rows: &rows, id_stride, first, count, rate, start_ns };
         let samples = Samples { seqs: &mut seqs, acked_ns: &mut acked_ns };
-        // With the default slack every command would be sent 50 µs late.
-        // SAFETY: the call takes no pointer, and affects only this thread's timers.
-        unsafe { libc::prctl(libc::PR_SET_TIMERSLACK, 1_usize) };
-        py.detach(|| load::paced::run(&link, &slots, &schedule, samples, &self.0, monotonic_ns))
+        py.detach(|| load::paced::run(&link, &slots, &schedule, samples, &self.0))
             .map(|totals| (totals.sent, totals.last_seq, totals.events))
             .map_err(raise)
     }
-}
-
-/// The clock of Python's `time.monotonic_ns`, which all processes share.
-fn monotonic_ns() -> i64 {
-    let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
-    // SAFETY: `time` is valid for writes.
-    unsafe { libc::clock_gettime(libc::CLOCK_MONOTONIC, &raw mut time) };
-    time.tv_sec * 1_000_000_000 + time.tv_nsec
 }
