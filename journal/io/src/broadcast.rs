@@ -7,10 +7,12 @@
 mod access;
 mod announcement;
 mod memory;
+mod notifier;
 
 use access::Access;
 use announcement::Announcement;
 use memory::Memory;
+pub use notifier::Notifier;
 use sequencer::limits::{BLOCK_BODY_BYTES_MAX, BLOCK_HEADER_BYTES};
 use std::fs::File;
 use std::io;

@@ -1,9 +1,10 @@
 //! The ring in shared memory.
 
-use journal_io::broadcast::{Received, Receiver, Transmitter};
+use journal_io::broadcast::{Notifier, Received, Receiver, Transmitter};
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
+use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
 const CAPACITY_BYTES: usize = 4096;
@@ -135,4 +136,22 @@ fn a_ring_is_marked_for_removal_and_no_more_readable_than_the_files() {
         let own = rows.filter(|row| row[4] == pid && row[3].parse::<u64>().unwrap() > 1 << 20);
         assert_eq!(own.map(|row| row[2]).collect::<Vec<_>>(), [expected]);
     }
+}
+
+#[test]
+fn a_notifier_reports_new_messages_and_the_end_of_the_writer_until_it_is_dropped() {
+    let folder = Folder::new("notifier");
+    let start = |receiver| {
+        let (sender, calls) = mpsc::channel();
+        (Notifier::start(receiver, move || sender.send(()).unwrap()).unwrap(), calls)
+    };
+    let (mut transmitter, receiver) = folder.ring(0);
+    let ((_kept, calls), (dropped, dropped_calls)) = (start(receiver), start(Receiver::open(&folder.0).unwrap()));
+    drop(dropped);
+    assert_eq!(dropped_calls.recv_timeout(TIMEOUT), Err(RecvTimeoutError::Disconnected));
+    transmitter.transmit(1, &[b"message"]);
+    transmitter.wake();
+    assert_eq!(calls.recv_timeout(TIMEOUT), Ok(()));
+    drop(transmitter);
+    assert_eq!([(); 2].map(|()| calls.recv_timeout(TIMEOUT)), [Ok(()), Err(RecvTimeoutError::Disconnected)]);
 }

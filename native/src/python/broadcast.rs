@@ -1,54 +1,13 @@
 //! `seriatim._core.broadcast`: reads the ring with the newest entries of a journal or an event log.
 
 use super::waiter::Waiter;
-use journal_io::broadcast::{Received, Receiver};
+use journal_io::broadcast::{Notifier, Received, Receiver};
 use pyo3::prelude::*;
 use pyo3::types::PyBytes;
 use std::ffi::OsString;
 use std::io;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::sync::OnceLock;
 use std::time::Duration;
-
-/// Interval at which a notifier checks if the writer was killed.
-const LIVENESS_INTERVAL: Duration = Duration::from_millis(250);
-
-/// A thread that passes a ring's wake-ups on, because an event loop cannot wait on a futex.
-struct Notifier {
-    receiver: Arc<Receiver>,
-    is_stopped: Arc<AtomicBool>,
-    /// The process that has the thread.
-    pid: u32,
-}
-
-impl Notifier {
-    fn start(receiver: Receiver, notify: impl Fn() + Send + 'static) -> io::Result<Self> {
-        let mut last_key = receiver.last_key();
-        let notifier = Self { receiver: Arc::new(receiver), is_stopped: Arc::default(), pid: std::process::id() };
-        let (receiver, is_stopped) = (notifier.receiver.clone(), notifier.is_stopped.clone());
-        std::thread::Builder::new().name("follower-waker".into()).spawn(move || {
-            while !is_stopped.load(Ordering::SeqCst) {
-                receiver.wait(last_key + 1, LIVENESS_INTERVAL);
-                if receiver.last_key() > last_key {
-                    last_key = receiver.last_key();
-                    notify();
-                } else if receiver.has_writer_ended() {
-                    return notify();
-                }
-            }
-        })?;
-        Ok(notifier)
-    }
-}
-
-impl Drop for Notifier {
-    fn drop(&mut self) {
-        if self.pid == std::process::id() {
-            self.is_stopped.store(true, Ordering::SeqCst);
-            self.receiver.interrupt();
-        }
-    }
-}
 
 #[pyclass(frozen, name = "Receiver", module = "seriatim._core.broadcast")]
 pub struct ReceiverHandle {
