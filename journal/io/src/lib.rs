@@ -17,6 +17,7 @@ pub mod pages;
 pub mod read;
 mod retained;
 pub mod scan;
+pub mod scanned;
 pub mod segment;
 
 pub use appender::Appender;

@@ -4,9 +4,8 @@ use super::buffer::{Buffer, BufferMut, Plain, uncleared_bytes};
 use super::call::{catch_panic, detached};
 use pyo3::prelude::*;
 use sequencer::limits::BLOCK_HEADER_BYTES;
-use sequencer::log::block::{HeaderHash, SealedBlock, split};
+use sequencer::log::block::{HeaderHash, SealedBlock, find_frame_starts, split};
 use sequencer::log::end::LogEnd;
-use sequencer::log::frame::{SequencedFrame, aligned, sequenced_length};
 
 /// The fields of `seriatim.journal.Position`, in its order.
 pub type PositionFields = (u64, HeaderHash, u64, u64, i64);
@@ -89,23 +88,6 @@ fn convert<'py>(py: Python<'py>, block: &[u8], output_bytes: usize, frames: Conv
     Ok(detached(py, || Ok(write()))?.map(|length| (buffer, BLOCK_HEADER_BYTES + length)))
 }
 
-fn find_starts(frames: &[u8], starts: &mut [i64]) -> bool {
-    let end = starts.iter_mut().try_fold(0, |start: usize, slot| {
-        *slot = start as i64;
-        Some(start + aligned(sequenced_length(frames.get(start..)?).ok()?))
-    });
-    end == Some(frames.len())
-}
-
-fn are_consecutive(frames: &[u8], first_seq: u64, count: u32, last_ns: i64) -> bool {
-    let end = (0..count).try_fold((frames, i64::MIN), |(rest, before_ns), index| {
-        let frame = SequencedFrame::read(rest).ok()?;
-        let follows = frame.seq == first_seq.checked_add(index.into())? && frame.time_ns >= before_ns;
-        follows.then_some((rest.get(aligned(frame.length)..)?, frame.time_ns))
-    });
-    end == Some((&[], last_ns))
-}
-
 #[pymodule(submodule)]
 pub mod blocks {
     use super::*;
@@ -142,17 +124,12 @@ pub mod blocks {
     #[pyfunction]
     fn frame_starts(py: Python<'_>, frames: Buffer<'_, u8>, mut starts: BufferMut<'_, i64>) -> PyResult<bool> {
         let (frames, starts) = (&*frames, &mut *starts);
-        detached(py, || Ok(find_starts(frames, starts)))
+        detached(py, || Ok(find_frame_starts(frames, starts)))
     }
 
     #[pyfunction]
     fn frames_follow(py: Python<'_>, blocks: Buffer<'_, u8>) -> PyResult<bool> {
         let blocks = &*blocks;
-        let follow = |bytes: &[u8]| {
-            SealedBlock::read(bytes).is_ok_and(|SealedBlock { first_seq, count, time_ns, .. }| {
-                count == 0 || are_consecutive(&bytes[BLOCK_HEADER_BYTES..], first_seq, count, time_ns)
-            })
-        };
-        detached(py, || Ok(split(blocks).all(follow)))
+        detached(py, || Ok(split(blocks).all(|block| SealedBlock::read(block).is_ok_and(|it| it.frames_follow()))))
     }
 }

@@ -5,7 +5,8 @@ use super::journal::file_call;
 use journal_io::derived::{DerivedSegment, Entry};
 use journal_io::pages::Tree;
 use journal_io::pages::cursor::PageCache;
-use journal_io::scan::{FoundBlock, NeighbourHashes, scan_segment};
+use journal_io::scan::NeighbourHashes;
+use journal_io::scanned::ScannedSegment;
 use journal_io::segment::{RunBuffer, stored_blocks};
 use pyo3::prelude::*;
 use pyo3::types::PyBytes;
@@ -13,8 +14,7 @@ use sequencer::log::block::HeaderHash;
 use std::ffi::OsString;
 use std::fs::File;
 use std::io;
-use std::ops::{ControlFlow, Range};
-use std::os::unix::fs::FileExt;
+use std::ops::ControlFlow;
 use std::sync::Mutex;
 
 #[pyclass(frozen, module = "seriatim._core.pages")]
@@ -151,11 +151,8 @@ impl DerivedSegmentHandle {
     }
 }
 
-/// A segment's file, and the index and the position of each block that a scan has selected.
-type Scanned = (File, Vec<(u64, Range<usize>)>);
-
 #[pyclass(frozen, module = "seriatim._core.pages")]
-pub struct SegmentScan(Shared<Scanned>);
+pub struct SegmentScan(Shared<ScannedSegment>);
 
 #[pymethods]
 impl SegmentScan {
@@ -168,34 +165,18 @@ impl SegmentScan {
         previous_hash: Option<HeaderHash>,
         last_hash: Option<HeaderHash>,
     ) -> PyResult<Self> {
-        file_call(py, || {
-            let (file, links) = (File::open(path)?, NeighbourHashes { previous: previous_hash, last: last_hash });
-            let found = scan_segment(&file, page_bytes, indexes.0..indexes.1, links)?;
-            let spans = found.into_iter().map(|FoundBlock { index, span, .. }| (index, span)).collect();
-            Ok(Self(Shared::new((file, spans))))
-        })
+        let links = NeighbourHashes { previous: previous_hash, last: last_hash };
+        let scan = || ScannedSegment::new(File::open(path)?, page_bytes, indexes.0..indexes.1, links);
+        file_call(py, scan).map(Shared::new).map(Self)
     }
 
     fn ranges(&self, py: Python<'_>) -> PyResult<Vec<(u64, u64)>> {
-        let scanned = self.0.get(py)?;
-        let runs = scanned.1.chunk_by(|block, next| block.0 + 1 == next.0);
-        Ok(runs.map(|run| (run[0].0, run[0].0 + run.len() as u64)).collect())
+        Ok(self.0.get(py)?.ranges().map(|range| (range.start, range.end)).collect())
     }
 
     fn run(&self, py: Python<'_>, indexes: (u64, u64), bytes_max: usize) -> PyResult<(Vec<u8>, bool)> {
         let scanned = self.0.get(py)?;
-        file_call(py, || {
-            let ((file, blocks), mut run) = (&*scanned, RunBuffer::default());
-            let blocks = blocks[blocks.partition_point(|block| block.0 < indexes.0)..].iter().zip(indexes.0..indexes.1);
-            for ((_, span), _) in blocks.take_while(|(block, index)| block.0 == *index) {
-                let mut stored = vec![0; span.len()];
-                file.read_exact_at(&mut stored, span.start as u64)?;
-                if !run.push(stored, bytes_max) {
-                    break;
-                }
-            }
-            Ok((run.bytes, run.is_stored))
-        })
+        file_call(py, || scanned.run(indexes.0..indexes.1, bytes_max)).map(|run| (run.bytes, run.is_stored))
     }
 
     fn close(&self, py: Python<'_>) {

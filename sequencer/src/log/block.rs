@@ -3,7 +3,7 @@
 use crate::limits::{BLOCK_BODY_BYTES_MAX, BLOCK_HEADER_BYTES, FRAME_ALIGNMENT};
 use crate::log::frame::{
     COMMAND_HEADER_BYTES, CommandFields, MESSAGE_HEADER_BYTES, SEQUENCED_HEADER_BYTES, SequencedFrame, aligned,
-    write_command_header, write_stamp,
+    sequenced_length, write_command_header, write_stamp,
 };
 use engine::message;
 use messages::{ReadBuf, block_header_codec, entry_type::EntryType};
@@ -189,6 +189,26 @@ impl<'a> SealedBlock<'a> {
     pub fn frames(&self) -> Frames<'a> {
         Frames { rest: self.frames }
     }
+
+    /// Returns true if the block has as many frames as its header states, numbered from its first seq, with timestamps
+    /// that rise to the header's time.
+    pub fn frames_follow(&self) -> bool {
+        let end = (0..self.count).try_fold((self.frames, i64::MIN), |(rest, before_ns), index| {
+            let frame = SequencedFrame::read(rest).ok()?;
+            let follows = frame.seq == self.first_seq.checked_add(index.into())? && frame.time_ns >= before_ns;
+            follows.then_some((rest.get(aligned(frame.length)..)?, frame.time_ns))
+        });
+        self.count == 0 || end == Some((&[], self.time_ns))
+    }
+}
+
+/// Fills `starts` with the offsets of a block's frames. Returns false unless there are exactly that many.
+pub fn find_frame_starts(frames: &[u8], starts: &mut [i64]) -> bool {
+    let end = starts.iter_mut().try_fold(0, |start: usize, slot| {
+        *slot = start as i64;
+        Some(start + aligned(sequenced_length(frames.get(start..)?).ok()?))
+    });
+    end == Some(frames.len())
 }
 
 /// Splits concatenated blocks, yielding at least one slice. An invalid or truncated block takes all remaining bytes.
