@@ -4,7 +4,6 @@ use super::buffer::{Buffer, Plain, bytes_of, row_bytes, slice_bytes};
 use super::call::{ForkAwareMutex, detached, lock};
 use super::engine::class::Rows;
 use super::engine::order_state::OrderStateRow;
-use super::fix::sessions;
 use super::replica::{ReplicaHandle, last_event};
 use engine::order_state::Order;
 use engine::rows::EventRow;
@@ -13,7 +12,9 @@ use pyo3::prelude::*;
 use pyo3::types::PyByteArray;
 use recorder::checkpoint::LiveOrder;
 use recorder::ledger::{Ledger, Record};
+use recorder_io::FixLedger;
 use recorder_io::forked::{IN_PLACE_ENTRIES_MAX, Job};
+use recorder_io::gateway_sessions::{self, FixSessionRow};
 use sequencer::replica::Replica;
 use sequencer::replica::snapshot::ClusterId;
 use sequencer::session::users::UserName;
@@ -22,7 +23,8 @@ use sequencer_io::secret::secret;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard};
 
-pub use recorder_io::FixLedger;
+// SAFETY: a `repr(C)` struct of integers without padding.
+unsafe impl Plain for FixSessionRow {}
 
 /// Session, account and instrument.
 type PositionKey = (u32, u32, u32);
@@ -198,7 +200,7 @@ impl LedgerHandle {
     }
 
     fn unconfirmed(&self, py: Python<'_>, replica: &ReplicaHandle) -> PyResult<Vec<(u32, String, u64, i64)>> {
-        self.call_with(py, replica, |ledger, replica| sessions::unconfirmed(ledger, replica))
+        self.call_with(py, replica, |ledger, replica| gateway_sessions::unconfirmed(ledger, replica))
     }
 
     fn gateway_sessions<'py>(
@@ -212,7 +214,7 @@ impl LedgerHandle {
         let prefixes = Vec::from_iter(prefixes.split(|byte| *byte == b'\n'));
         let ((), rows) = replica.read_large(py, |state| {
             let (ledger, ids) = (self.lock(), state.sessions().find_named(&prefixes));
-            let rows = || sessions::rows(&ledger, state, user, is_gateway, ids.iter().copied());
+            let rows = || gateway_sessions::rows(&ledger, state, user, is_gateway, ids.iter().copied());
             ((), replica.job(ids.len(), |out| out.extend(slice_bytes(&rows()))))
         })?;
         Ok(row_bytes(py, &rows))

@@ -11,7 +11,7 @@ use pyo3::prelude::*;
 use pyo3::types::PyByteArray;
 use recorder::instrument_rows::RowWithMinimums;
 use recorder::owners::{Owners, owners};
-use recorder_io::access::has_users;
+use recorder_io::access::{has_users, may_log_on};
 use recorder_io::forked::{self, Job};
 use recorder_io::shared_replica::{SharedReplica, closed};
 use sequencer::log::block::split;
@@ -24,8 +24,6 @@ use sequencer_io::error::Error;
 use sequencer_io::replica::{apply_block, loaded_replica, new_replica};
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
-
-pub use recorder_io::access::may_log_on;
 
 /// A `NAMED_SESSION` row.
 #[derive(Clone, Copy)]

@@ -5,14 +5,13 @@ use super::bus::SelectionHandle;
 use super::journal::file_call;
 use super::pages::DerivedSegmentHandle;
 use engine::rows::EventRow;
-use journal_io::derived::DerivedSegment;
 use pyo3::prelude::*;
 use pyo3::types::PyByteArray;
 use recorder::ledger::Record;
-use recorder::session_index::{Anchor, Entry, IndexWriter, MessagePlan, RecordIndex, Segment};
+use recorder::session_index::{Anchor, Entry, IndexWriter, MessagePlan, RecordIndex};
+use recorder_io::stored_index::StoredIndex;
 use sequencer::event_log::session_events::{IndirectResponse, session_events};
 use std::io;
-use std::ops::Range;
 use std::sync::Arc;
 
 #[derive(Clone)]
@@ -67,22 +66,6 @@ impl IndexWriterHandle {
     }
 }
 
-struct Stored<'a>(DerivedSegment<'a>);
-
-impl Segment for Stored<'_> {
-    fn first(&self, first: &[u8], last: &[u8]) -> Result<Option<Entry>, String> {
-        Ok(self.0.entries(first, last, 0).map_err(|error| error.to_string())?.pop())
-    }
-
-    fn last(&self, first: &[u8], last: &[u8]) -> Result<Option<Entry>, String> {
-        self.0.last(first, last).map_err(|error| error.to_string())
-    }
-
-    fn read_parts(&self, key: &[u8], offset: usize, parts: &[Range<usize>], out: &mut Vec<u8>) -> Result<(), String> {
-        self.0.read_parts(key, offset, parts, out).map_err(|error| error.to_string())
-    }
-}
-
 #[pyclass(name = "MessagePlan", module = "seriatim._core.session_index")]
 pub struct MessagePlanHandle(MessagePlan);
 
@@ -99,7 +82,7 @@ impl MessagePlanHandle {
         seqs: (u64, u64),
     ) -> PyResult<Option<Self>> {
         let plan = segment.read(py, |segment| {
-            MessagePlan::new(&Stored(segment), &selection.0, seqs.0..seqs.1).map_err(io::Error::other)
+            MessagePlan::new(&StoredIndex(segment), &selection.0, seqs.0..seqs.1).map_err(io::Error::other)
         })?;
         Ok(plan.map(Self))
     }
@@ -115,7 +98,8 @@ impl MessagePlanHandle {
         segment: &DerivedSegmentHandle,
         bytes_max: usize,
     ) -> PyResult<Option<Planned<'py>>> {
-        let found = segment.read(py, |segment| self.0.read(&Stored(segment), bytes_max).map_err(io::Error::other))?;
+        let found =
+            segment.read(py, |segment| self.0.read(&StoredIndex(segment), bytes_max).map_err(io::Error::other))?;
         Ok(found.map(|found| (found.epoch, found.records, PyByteArray::new(py, &found.rows), found.commands)))
     }
 }
@@ -140,7 +124,7 @@ pub mod session_index {
         bytes_max: usize,
     ) -> PyResult<Option<Batch<'py>>> {
         let found = segment.read(py, |segment| {
-            Anchor::new(session, anchor).read(&Stored(segment), event, bytes_max).map_err(io::Error::other)
+            Anchor::new(session, anchor).read(&StoredIndex(segment), event, bytes_max).map_err(io::Error::other)
         })?;
         Ok(found.map(|found| {
             let (rows, mut events) = (rows_of::<EventRow>(&found.rows), Vec::new());
@@ -161,7 +145,7 @@ pub mod session_index {
         number: u64,
     ) -> PyResult<u64> {
         segment.read(py, |segment| {
-            Anchor::new(session, anchor).record_of_command(&Stored(segment), number).map_err(io::Error::other)
+            Anchor::new(session, anchor).record_of_command(&StoredIndex(segment), number).map_err(io::Error::other)
         })
     }
 }

@@ -3,12 +3,13 @@
 use super::buffer::{Buffer, BufferMut};
 use super::call::{ForkAwareMutex, detached, lock};
 use super::callback::call_python;
-use super::ledger::{FixLedger, LedgerHandle};
+use super::ledger::LedgerHandle;
 use super::replica::ReplicaHandle;
 use dataset::attribution::{self, OrderEvent};
 use dataset::batch::{Batch, Span, Type};
 use dataset::scan::Scan;
 use pyo3::prelude::*;
+use recorder_io::FixLedger;
 use sequencer::log::block::split;
 use sequencer::replica::Replica;
 use sequencer_io::error::{Code, Error};

@@ -5,10 +5,12 @@
 pub mod access;
 pub mod follower;
 pub mod forked;
+pub mod gateway_sessions;
 pub mod market;
 pub mod recording;
 mod rows;
 pub mod shared_replica;
+pub mod stored_index;
 
 /// A ledger that also tracks FIX session state.
 pub type FixLedger = recorder::ledger::Ledger<fix::client::SessionState>;

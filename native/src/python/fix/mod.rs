@@ -3,7 +3,6 @@
 pub mod gateway;
 mod load;
 pub mod request;
-pub mod sessions;
 
 use pyo3::prelude::*;
 

@@ -1,14 +1,13 @@
 //! A recorder's view of the gateways' sessions.
 
-use crate::python::buffer::Plain;
-use crate::python::ledger::FixLedger;
-use crate::python::replica::may_log_on;
+use crate::FixLedger;
+use crate::access::may_log_on;
 use sequencer::replica::Replica;
 use sequencer::session::names::SessionName;
 use sequencer::session::tenants::ClientTag;
 use sequencer::session::users::UserName;
 
-/// A `GATEWAY_SESSION` row.
+/// A `GATEWAY_SESSION` row, as a recorder sends it. It has no padding.
 #[derive(Clone, Copy)]
 #[repr(C)]
 pub struct FixSessionRow {
@@ -27,9 +26,6 @@ pub struct FixSessionRow {
     is_killed: u8,
     generation: u32,
 }
-
-// SAFETY: a `repr(C)` struct of integers without padding.
-unsafe impl Plain for FixSessionRow {}
 
 /// Returns the FIX and HTTP sessions among `ids` that the user may log on to, including those that have no event yet.
 pub fn rows(
