@@ -5,7 +5,7 @@ import re
 from repository import text, written
 
 from seriatim._common import limits
-from seriatim.gateways.http import idempotency, schema, session_loader, settings
+from seriatim.gateways.http import schema, session_loader, settings
 from seriatim.marketdata import outbox
 from seriatim.marketdata import settings as feed_settings
 
@@ -89,4 +89,4 @@ def test_the_http_gateway_has_the_same_limits_in_python_and_rust():
         assert getattr(schema, name) == rust[name], name
     assert rust["RESUMABLE_EVENTS"] == session_loader.RESUMABLE_EVENTS
     assert rust["PER_SECOND_MAX"] == settings.PER_SECOND_MAX
-    assert rust["CLIENT_ORDER_ID_CHARACTERS_MAX"] == idempotency.KEY_LENGTH_MAX
+    assert rust["CLIENT_ORDER_ID_CHARACTERS_MAX"] == rust["REQUEST_ID_BYTES_MAX"]
