@@ -1,4 +1,7 @@
 # Every target sets up what it needs, in .venv. Start with `make demo` or `make test`.
+ifneq ($(shell uname -s),Linux)
+$(error Seriatim runs only on Linux. Build it there, or in a Linux container or virtual machine)
+endif
 SHELL := bash
 PYTHON ?= python3
 SECONDS ?= 20

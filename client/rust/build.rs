@@ -21,12 +21,16 @@ const DEFINITIONS: [&str; 7] = [
     "HAVE_STRUCT_MMSGHDR",
 ];
 const DRIVER_DEFINITIONS: [&str; 5] = ["AERON_DRIVER", "HAVE_EPOLL", "HAVE_POLL", "HAVE_RECVMMSG", "HAVE_SENDMMSG"];
+const ONLY_LINUX: &str = "Seriatim runs only on Linux. Build it there, or in a Linux container or virtual machine.";
 
 fn main() {
     for path in [SOURCE_MANIFEST, ADDITIONS, DRIVER_SETTINGS] {
         println!("cargo::rerun-if-changed={path}");
     }
-    assert_eq!(env::var("CARGO_CFG_TARGET_OS").as_deref(), Ok("linux"), "the client runs only on Linux");
+    if env::var("CARGO_CFG_TARGET_OS").as_deref() != Ok("linux") {
+        println!("cargo::error={ONLY_LINUX}");
+        return;
+    }
     let aeron = aeron_source();
     let (client, driver) = (aeron.join("aeron-client/src/main/c"), aeron.join("aeron-driver/src/main/c"));
     let version = fs::read_to_string(aeron.join("version.txt")).expect("Aeron's sources have a version");
