@@ -1,7 +1,8 @@
 /* Resumes a send after the datagrams that a full socket has taken.
  *
  * Aeron repeats a partly sent batch or retransmission from its start, and the duplicates keep the socket full. On a
- * multi-destination channel it drops the rest instead, which each receiver must then request.
+ * multi-destination channel it drops the rest instead, which each receiver must then request. Response channels,
+ * which Seriatim does not use, keep Aeron's behaviour.
  */
 
 #define _GNU_SOURCE /* as Aeron's own files do: its headers need `struct mmsghdr` */
@@ -128,13 +129,9 @@ static publication_t *publication_of(aeron_send_channel_endpoint_t *endpoint, co
     return aeron_int64_to_ptr_hash_map_get(&endpoint->publication_dispatch_map, key);
 }
 
-/* Returns `count` if all datagrams are sent, -1 after an error, and otherwise less. `address` may be NULL. */
-int seriatim_send_channel_send_endpoint_address(
-    aeron_send_channel_endpoint_t *endpoint,
-    struct sockaddr_storage *address,
-    struct iovec *iov,
-    size_t count,
-    int64_t *bytes_sent)
+/* Returns `count` if all datagrams are sent, -1 after an error, and otherwise less. */
+int seriatim_send_channel_send(
+    aeron_send_channel_endpoint_t *endpoint, struct iovec *iov, size_t count, int64_t *bytes_sent)
 {
     publication_t *publication = publication_of(endpoint, iov->iov_base);
     volatile int64_t *position = NULL == publication ? NULL : publication->aeron.snd_pos_position.value_addr;
@@ -144,15 +141,14 @@ int seriatim_send_channel_send_endpoint_address(
         return 0;
     }
     void *unsent;
-    if (NULL != publication && NULL == address && NULL != endpoint->destination_tracker)
+    if (NULL != publication && NULL != endpoint->destination_tracker)
     {
         fan_out_t *range = is_new ? &publication->batch : &publication->resent_datagram;
         unsent = send_to_all(endpoint, range, iov, count, bytes_sent);
     }
     else
     {
-        int sent = NULL == address ? aeron_send_channel_send(endpoint, iov, count, bytes_sent) :
-            aeron_send_channel_send_endpoint_address(endpoint, address, iov, count, bytes_sent);
+        int sent = aeron_send_channel_send(endpoint, iov, count, bytes_sent);
         if (NULL == publication || sent < 0)
         {
             return sent;
@@ -176,11 +172,6 @@ int seriatim_send_channel_send_endpoint_address(
         *bytes_sent = 0; /* ends Aeron's loop */
     }
     return 0;
-}
-
-int seriatim_send_channel_send(aeron_send_channel_endpoint_t *endpoint, struct iovec *iov, size_t count, int64_t *bytes)
-{
-    return seriatim_send_channel_send_endpoint_address(endpoint, NULL, iov, count, bytes);
 }
 
 static int continue_resend(publication_t *publication)
