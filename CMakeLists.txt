@@ -46,9 +46,11 @@ foreach (redirect ${redirects})
     set(source SOURCE ${AERON_SOURCE}/aeron-driver/src/main/c/${file} TARGET_DIRECTORY aeron_driver_static)
     set_property(${source} APPEND PROPERTY COMPILE_DEFINITIONS ${macro})
     if (macro MATCHES "^memset=") # a fortified memset is inline, and would keep its own body under the new name
-        set_property(${source} APPEND PROPERTY COMPILE_OPTIONS -U_FORTIFY_SOURCE)
+        set_property(${source} APPEND PROPERTY COMPILE_OPTIONS -Wp,-U_FORTIFY_SOURCE)
     endif ()
 endforeach ()
+add_custom_target(check_redirects
+    COMMAND sh ${CMAKE_SOURCE_DIR}/aeron/io/c/check_redirects.sh $<TARGET_FILE:aeron_driver_static> VERBATIM)
 
 # --- The Rust cores -------------------------------------------------------------------------------------------------
 set(CARGO_TARGET ${CMAKE_SOURCE_DIR}/target) # Cargo's default, so that `cargo test` reuses what is compiled here
@@ -67,7 +69,7 @@ add_custom_command(
     COMMAND ${Python_EXECUTABLE} ${CMAKE_SOURCE_DIR}/native/build_cffi.py ${CMAKE_BINARY_DIR}/_native.c ${AERON_CDEF} ${HEADERS}
     DEPENDS ${CMAKE_SOURCE_DIR}/native/build_cffi.py ${AERON_CDEF} ${HEADER_FILES} VERBATIM)
 Python_add_library(_native MODULE USE_SABI 3.11 WITH_SOABI ${CMAKE_BINARY_DIR}/_native.c native/init.c)
-add_dependencies(_native rust_cores)
+add_dependencies(_native rust_cores check_redirects)
 target_include_directories(_native PRIVATE ${CMAKE_SOURCE_DIR}/native/include)
 target_link_libraries(_native PRIVATE ${RUST_LIBRARY} aeron_driver_static m)
 target_link_options(_native PRIVATE -Wl,--exclude-libs,ALL -Wl,--gc-sections)

@@ -12,7 +12,7 @@ export SERIATIM_PROFILE := $(PROFILE)
 BIN := .venv/bin
 PARTS := aeron cluster dataset engine gateways journal marketdata recorder schemas sequencer services simulator sinks tools venue
 SOURCES := pyproject.toml constraints.txt CMakeLists.txt Cargo.toml Cargo.lock \
-           $(shell find aeron client cluster dataset engine gateways journal marketdata native recorder schemas sequencer simulator tools/load -name '*.rs' -o -name '*.c' -o -name '*.h' -o -name 'Cargo.*' -o -name 'build_cffi.py' -o -name redirects.txt)
+           $(shell find aeron client cluster dataset engine gateways journal marketdata native recorder schemas sequencer simulator tools/load -name '*.rs' -o -name '*.c' -o -name '*.h' -o -name 'Cargo.*' -o -name 'build_cffi.py' -o -name redirects.txt -o -name '*.sh')
 # An editable install records the path of each module, so it is repeated when one is added, moved or removed.
 MODULES := .venv/modules-$(PROFILE)-$(firstword $(shell find src $(PARTS) -name '*.py' | LC_ALL=C sort | cksum))
 

@@ -49,7 +49,8 @@ fn main() {
         .warnings(false)
         .include(&client)
         .include(&driver);
-    if env::var_os("CARGO_FEATURE_DRIVER").is_some() {
+    let has_driver = env::var_os("CARGO_FEATURE_DRIVER").is_some();
+    if has_driver {
         add_driver(&mut build, &driver);
     } else {
         build.file(driver.join("aeron_driver_context.c")); // for `aeron_is_driver_active`; the linker drops the rest
@@ -57,6 +58,18 @@ fn main() {
     }
     // The crates that call Aeron follow this one on the linker's command line.
     build.files(c_files(&client)).link_lib_modifier("+whole-archive").compile("seriatim_aeron");
+    if has_driver {
+        check_redirects();
+    }
+}
+
+/// Fails the build if a redirect has matched no call. The script names it.
+fn check_redirects() {
+    let library = Path::new(&env::var_os("OUT_DIR").expect("Cargo runs this script")).join("libseriatim_aeron.a");
+    let status = Command::new("sh").arg(Path::new(ADDITIONS).join("check_redirects.sh")).arg(library).status();
+    if !status.expect("sh can be started").success() {
+        std::process::exit(1);
+    }
 }
 
 /// Adds the driver's files and all our additions to a build that has no files yet.
@@ -70,7 +83,7 @@ fn add_driver(build: &mut cc::Build, driver: &Path) {
         let own_build = redirected.entry(driver.join(file)).or_insert_with(|| build.clone());
         own_build.flag(format!("-D{definition}"));
         if definition.starts_with("memset=") {
-            own_build.flag("-U_FORTIFY_SOURCE"); // a fortified memset is inline, and would keep its own body
+            own_build.flag("-Wp,-U_FORTIFY_SOURCE"); // a fortified memset is inline, and would keep its own body
         }
     }
     let is_plain = |file: &PathBuf| !redirected.contains_key(file) && !file.ends_with("aeronmd.c");
