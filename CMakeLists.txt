@@ -84,9 +84,13 @@ file(CONFIGURE OUTPUT _build.py CONTENT "PROFILE = \"${SERIATIM_PROFILE}\"\nCOMM
 install(FILES ${CMAKE_BINARY_DIR}/_build.py DESTINATION seriatim)
 
 # --- The library that `seriatim drill power` preloads into a node ----------------------------------------------------
-if (CMAKE_SYSTEM_NAME STREQUAL "Linux")
-    add_library(seriatim_recorder MODULE tools/drill/io_tracer.c)
-    target_compile_options(seriatim_recorder PRIVATE -Wall -Wextra)
-    target_link_libraries(seriatim_recorder PRIVATE ${CMAKE_DL_LIBS})
-    install(TARGETS seriatim_recorder DESTINATION seriatim)
-endif ()
+add_library(seriatim_recorder MODULE tools/drill/io_tracer.c)
+target_compile_options(seriatim_recorder PRIVATE -Wall -Wextra)
+target_link_libraries(seriatim_recorder PRIVATE ${CMAKE_DL_LIBS})
+install(TARGETS seriatim_recorder DESTINATION seriatim)
+
+# --- The licences of what is compiled in. cffi's generated code is under MIT-0, which asks for no notice -------------
+execute_process(
+    COMMAND sh ${CMAKE_SOURCE_DIR}/native/licenses.sh seriatim-native ${CMAKE_BINARY_DIR}/licenses
+    COMMAND_ERROR_IS_FATAL ANY)
+install(DIRECTORY ${CMAKE_BINARY_DIR}/licenses DESTINATION ${SKBUILD_METADATA_DIR})

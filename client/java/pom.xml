@@ -46,6 +46,10 @@
         </includes>
         <targetPath>META-INF</targetPath>
       </resource>
+      <resource>
+        <directory>${project.build.directory}/licenses</directory>
+        <targetPath>META-INF</targetPath>
+      </resource>
     </resources>
     <plugins>
       <plugin>
@@ -87,6 +91,21 @@
               <executable>cargo</executable>
               <workingDirectory>${seriatim.root}</workingDirectory>
               <commandlineArgs>build --locked --profile ${cargo.profile} --package seriatim-java --target-dir target</commandlineArgs>
+            </configuration>
+          </execution>
+          <execution>
+            <id>licenses</id>
+            <phase>generate-resources</phase>
+            <goals>
+              <goal>exec</goal>
+            </goals>
+            <configuration>
+              <executable>sh</executable>
+              <arguments>
+                <argument>${seriatim.root}/native/licenses.sh</argument>
+                <argument>seriatim-java</argument>
+                <argument>${project.build.directory}/licenses</argument>
+              </arguments>
             </configuration>
           </execution>
         </executions>

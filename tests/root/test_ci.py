@@ -6,6 +6,7 @@ import shutil
 import subprocess
 import sys
 from pathlib import Path
+from zipfile import ZipFile
 
 ROOT = Path(__file__).parents[2]
 PYTEST = sys.executable, "-m", "pytest", "-v", "-p", "tests.tiers", "-p", "no:cacheprovider"
@@ -81,3 +82,32 @@ def test_the_wheel_check_names_a_python_that_it_cannot_install(tmp_path: Path):
     )
     assert result.returncode == 1
     assert "Python 3.99 is missing: put python3.99 on PATH, or micromamba" in result.stderr
+
+
+def wheel_faults(folder: Path, glibc: str, licences: dict[str, str]) -> str:
+    """Check a wheel whose second library has code of the crate `mio`, and needs a symbol of this version of glibc."""
+    (folder / "versions").write_text(f"GLIBC_{glibc} {{ global: recent; }};")
+    user = 'char *file = "/registry/src/index/mio-1.2.6/src/poll.rs"; void recent(void); void f(void) { recent(); }'
+    for source, options in (
+        ("void recent(void) {}", ("-o", "libfirst.so", "-Wl,--version-script=versions")),
+        (user, ("-o", "second.so", "-L.", "-lfirst")),
+    ):
+        subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", *options], input=source.encode(), cwd=folder, check=True)
+    with ZipFile(folder / "a.whl", "w") as wheel:
+        for name in ("libfirst.so", "second.so"):
+            wheel.write(folder / name, name)
+        for name, text in licences.items():
+            wheel.writestr(f"a-1.dist-info/licenses/{name}", text)
+    command = sys.executable, ROOT / ".ci/wheel_contents.py", folder / "a.whl"
+    result = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert bool(result.returncode) == bool(result.stderr)
+    return result.stderr
+
+
+def test_the_wheel_check_refuses_a_new_glibc_and_missing_licences(tmp_path: Path):
+    notices = "\n======== Aeron 1.54.0\n======== mio v1.2.6"
+    licences = {"LICENSE": "ours", "RUST-STANDARD-LIBRARY.html": "Rust's", "THIRD-PARTY-NOTICES": notices}
+    assert not wheel_faults(tmp_path, "2.34", licences)
+    assert "second.so needs glibc 2.35 for recent" in wheel_faults(tmp_path, "2.35", licences)
+    faults = wheel_faults(tmp_path, "2.4", {"LICENSE": "ours", "THIRD-PARTY-NOTICES": notices.replace("1.2.6", "1.0")})
+    assert ["RUST-STANDARD-LIBRARY.html" in faults, "mio v1.2.6" in faults, "glibc" in faults] == [True, True, False]
