@@ -15,6 +15,14 @@ elseif (NOT SERIATIM_PROFILE STREQUAL "release")
     message(FATAL_ERROR "SERIATIM_PROFILE is '${SERIATIM_PROFILE}'; set it to quick or release")
 endif ()
 
+set(CARGO_TARGET ${CMAKE_SOURCE_DIR}/target) # Cargo's default, so that `cargo test` reuses what is compiled here
+if (SERIATIM_SANITIZE) # set by tests/sanitizers.py, which passes Rust's flags in the environment
+    set(CARGO_TARGET $ENV{CARGO_TARGET_DIR})
+    add_compile_options(-g -fno-omit-frame-pointer -fsanitize=address,undefined)
+    # Beside AddressSanitizer's runtime, GCC's shared libubsan ignores `log_path`.
+    add_link_options(-fsanitize=address,undefined -static-libubsan)
+endif ()
+
 # --- Aeron, from the crate that carries its sources; cargo checks the checksum -------------------------------------
 execute_process(
     COMMAND ${Python_EXECUTABLE} ${CMAKE_SOURCE_DIR}/native/aeron_source.py
@@ -53,8 +61,8 @@ add_custom_target(check_redirects
     COMMAND sh ${CMAKE_SOURCE_DIR}/aeron/io/c/check_redirects.sh $<TARGET_FILE:aeron_driver_static> VERBATIM)
 
 # --- The Rust cores -------------------------------------------------------------------------------------------------
-set(CARGO_TARGET ${CMAKE_SOURCE_DIR}/target) # Cargo's default, so that `cargo test` reuses what is compiled here
-set(RUST_LIBRARY ${CARGO_TARGET}/${SERIATIM_PROFILE}/libseriatim_native.a)
+cmake_path(APPEND CARGO_TARGET $ENV{CARGO_BUILD_TARGET} ${SERIATIM_PROFILE} libseriatim_native.a
+    OUTPUT_VARIABLE RUST_LIBRARY)
 add_custom_target(rust_cores
     COMMAND ${CARGO} build --profile ${SERIATIM_PROFILE} --locked --package seriatim-native
             --manifest-path ${CMAKE_SOURCE_DIR}/Cargo.toml --target-dir ${CARGO_TARGET}
