@@ -3,7 +3,7 @@
 use crate::client_ids::ClientId;
 use crate::fix_fields::FixFields;
 use crate::gateway_ids::{decode_text, fix_text};
-use crate::orders::Order;
+use crate::order_columns::OrderColumns;
 use crate::requests::{Action, Request};
 use engine::Engine;
 use engine::command::Side;
@@ -47,7 +47,7 @@ impl GatewayReject {
         let (id, orig_id) = (stated.get(CL_ORD_ID).or(stated.get(BUSINESS_REJECT_REF_ID)), stated.get(ORIG_CL_ORD_ID));
         let own_id = if action == Action::New { id } else { orig_id };
         let firm = recorded.and(firm_in(reject)); // the numeric ids of older gateways do not depend on the firm
-        let mut terms = Order::unknown(command.session, own_id.map_or(0, |id| firm_id(firm, id)));
+        let mut terms = OrderColumns::unknown(command.session, own_id.map_or(0, |id| firm_id(firm, id)));
         terms.side = side_of(&stated).unwrap_or(Side::NullVal);
         if action == Action::New && recorded.is_some() {
             terms = with_terms(terms, &stated, engine);
@@ -90,12 +90,12 @@ fn action_of(fields: &[u8]) -> Option<Action> {
 }
 
 /// Adds the valid terms of a new order, except prices and quantities, which need not be whole ticks and lots.
-fn with_terms(order: Order, stated: &Message, engine: &Engine) -> Order {
+fn with_terms(order: OrderColumns, stated: &Message, engine: &Engine) -> OrderColumns {
     let number = |account: Account| match account.name {
         Some(name) => engine.account_number(&engine.owner_of(order.session), &name),
         None => Some(account.number),
     };
-    Order {
+    OrderColumns {
         account: Account::of(stated).ok().and_then(|account| account.map_or(Some(0), number)),
         ord_type: ord_type_of(stated).unwrap_or_default(),
         time_in_force: time_in_force_of(stated).unwrap_or_default(),

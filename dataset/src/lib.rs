@@ -22,6 +22,7 @@ mod listings;
 pub mod log_writer;
 mod names;
 pub mod omission;
+mod order_columns;
 mod orders;
 pub mod play;
 mod proven_depth;

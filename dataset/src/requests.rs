@@ -2,7 +2,8 @@
 
 use crate::client_ids::{ClientId, ClientIds};
 use crate::gateway_ids::{client_order_id, orig_client_order_id};
-use crate::orders::{Order, Orders};
+use crate::order_columns::OrderColumns;
+use crate::orders::Orders;
 use engine::command::{Attributes, Command, ExtendedReplace, Optional, OrderRef, Side};
 use engine::event::{Event, RejectReason};
 use messages::{
@@ -31,7 +32,7 @@ pub struct Request {
     /// The engine's id of that order.
     pub order_id: Option<u64>,
     /// The stated terms. Their `cl_ord_id` is that of the new or the addressed order, or 0.
-    pub terms: Order,
+    pub terms: OrderColumns,
 }
 
 impl Request {
@@ -49,7 +50,7 @@ impl Request {
         };
         let (id, orig_id) = (client_order_id(command.body), orig_client_order_id(command.body));
         let (id, orig_id, terms) =
-            (ClientId::of_text(id), ClientId::of_text(orig_id), Order::unknown(command.session, 0));
+            (ClientId::of_text(id), ClientId::of_text(orig_id), OrderColumns::unknown(command.session, 0));
         let mut request = Self { action, id, orig_id, order_id: None, terms };
         if reject_reason(replica) != Some(RejectReason::Skipped)
             && let Ok(decoded) = engine::decode(command.body, replica.logic_version())
@@ -67,8 +68,8 @@ impl Request {
     fn set_terms(&mut self, command: &Command) {
         let (session, terms) = (self.terms.session, &mut self.terms);
         match command {
-            Command::New(order) => *terms = Order::requested(session, order, Attributes::NONE),
-            Command::NewExtended(new) => *terms = Order::requested(session, &new.order, new.attributes),
+            Command::New(order) => *terms = OrderColumns::requested(session, order, Attributes::NONE),
+            Command::NewExtended(new) => *terms = OrderColumns::requested(session, &new.order, new.attributes),
             Command::ReportAggressor(order) => self.set_terms(&Command::NewExtended((*order).into())),
             Command::Cancel(cancel) => terms.cl_ord_id = cancel.orig_cl_ord_id,
             Command::Reduce(reduce) | Command::ReportExecution(reduce) => {
@@ -110,18 +111,18 @@ impl Request {
     /// Completes the ids of the order that the request addresses, and returns that order if it is live. `orders` and
     /// `ids` hold the state before the command; `replica` holds the state after it.
     #[inline]
-    pub fn resolve(&mut self, orders: &Orders, ids: &ClientIds, replica: &Replica) -> Option<Order> {
+    pub fn resolve(&mut self, orders: &Orders, ids: &ClientIds, replica: &Replica) -> Option<OrderColumns> {
         if self.action == Action::New {
             return None;
         }
-        let Order { session, cl_ord_id, .. } = self.terms;
+        let OrderColumns { session, cl_ord_id, .. } = self.terms;
         self.order_id = match replica.events().first() {
             Some(Event::Cancelled(event)) => Some(event.order_id),
             Some(Event::Reduced(event)) => Some(event.order_id),
             Some(Event::Replaced(event)) => Some(event.order_id),
             _ => self.order_id.or_else(|| replica.engine().order_id_of(session, cl_ord_id)),
         };
-        let mut order = self.order_id.and_then(|order_id| orders.get(order_id)).copied();
+        let mut order = self.order_id.and_then(|order_id| orders.get(order_id));
         if order.is_some_and(|order| order.session != session) {
             (self.order_id, order) = (None, None); // never attribute a request to another session's order
         }

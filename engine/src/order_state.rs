@@ -1,7 +1,8 @@
-//! The state of an order as its owner sees it, derived from events alone. Gateways, recorder and sinks all use this one
-//! model, so they agree.
+//! The state of an order as its owner sees it, derived from events alone. Gateways, recorder, sinks and tables all use
+//! this one model, so they agree.
 
-use crate::protocol::command::{ExecInst, ExtendedOrder, FixedTerms, Optional, OrdType, SelfTradePrevention};
+use crate::live_orders::LiveOrder;
+use crate::protocol::command::{ExecInst, ExtendedOrder, FixedTerms, NewOrder, Optional, OrdType, SelfTradePrevention};
 use crate::protocol::rows::{EventRow, NO_PRICE};
 use messages::{
     cancel_reason::CancelReason, cancelled_codec, filled_codec, reduced_codec, replaced_codec, trade_busted_codec,
@@ -83,6 +84,23 @@ pub struct Order<Id = ()> {
 /// Returns the trade id of a fill or a bust.
 pub fn trade_id(event: &EventRow) -> u64 {
     event.orig_cl_ord_id
+}
+
+/// The state as far as the engine knows it: fills include the busted ones, and are valued at the limit price.
+impl From<&LiveOrder> for Order {
+    fn from(live: &LiveOrder) -> Self {
+        let LiveOrder { cl_ord_id, instrument, account, side, ord_type, time_in_force, price, quantity, .. } = *live;
+        let order = NewOrder { cl_ord_id, instrument, account, side, ord_type, time_in_force, price, quantity };
+        Self {
+            order_id: live.order_id,
+            state: State::Live,
+            is_untriggered: live.stop_price.is_some(),
+            leaves: quantity - live.filled,
+            traded: live.filled,
+            value: i128::from(price.unwrap_or_default()) * i128::from(live.filled),
+            ..Self::rejected(&ExtendedOrder { order, attributes: live.attributes }, ())
+        }
+    }
 }
 
 impl<Id> Order<Id> {
@@ -194,6 +212,7 @@ impl<Id> Order<Id> {
     }
 
     /// Applies a later event of this order. The caller updates `id`.
+    #[inline]
     pub fn apply(&mut self, event: &EventRow) {
         match u16::from(event.kind) {
             filled_codec::SBE_TEMPLATE_ID => {

@@ -6,7 +6,7 @@ use crate::encoding::Encoder;
 use crate::gateway_state::GatewayState;
 use crate::holdings::Holdings;
 use crate::order_table::OrderTable;
-use engine::command::{ExtendedOrder, NewOrder, Side};
+use engine::command::Side;
 use engine::index::Secret;
 use engine::order_state::{Order, State, trade_id};
 use engine::rows::EventRow;
@@ -137,7 +137,7 @@ impl<G: GatewayState> SessionLedger<G> {
         let mut lacked_order = false;
         for order in live {
             if self.orders.find(order.order_id).is_none() {
-                let (now, fields) = (state_of(&order), Fields::default());
+                let (now, fields) = (Order::from(&order), Fields::default());
                 self.orders.insert(LiveOrder { now, entered: None, seq: 0, time_ns: 0, fields });
                 lacked_order = true;
                 if let Some(named) = &mut self.named {
@@ -248,21 +248,5 @@ impl<G: GatewayState> NamedState<G> {
             gateway,
             ..SessionCheckpoint::default()
         }
-    }
-}
-
-/// Returns an order's state as far as the engine knows it. Fills are valued at the limit price.
-fn state_of(live: &engine::LiveOrder) -> Order {
-    let engine::LiveOrder { cl_ord_id, instrument, account, side, ord_type, time_in_force, price, quantity, .. } =
-        *live;
-    let order = NewOrder { cl_ord_id, instrument, account, side, ord_type, time_in_force, price, quantity };
-    Order {
-        order_id: live.order_id,
-        state: State::Live,
-        is_untriggered: live.stop_price.is_some(),
-        leaves: quantity - live.filled,
-        traded: live.filled,
-        value: i128::from(price.unwrap_or_default()) * i128::from(live.filled),
-        ..Order::rejected(&ExtendedOrder { order, attributes: live.attributes }, ())
     }
 }

@@ -4,7 +4,8 @@ use crate::client_ids::{ClientId, ClientIds};
 use crate::gateway_ids::client_order_id;
 use crate::identities::subject_of;
 use crate::names::command_name;
-use crate::orders::{Order, Orders};
+use crate::order_columns::OrderColumns;
+use crate::orders::Orders;
 use crate::requests::{Request, reject_reason};
 use crate::tables::Table;
 use crate::writer::{Priced, SESSION, Writer};
@@ -24,7 +25,7 @@ pub struct Row {
     order_id: Option<u64>,
     id: ClientId,
     orig_id: ClientId,
-    terms: Order,
+    terms: OrderColumns,
     reject_reason: RejectReason,
     events: u32,
 }
@@ -90,7 +91,7 @@ impl Table for Commands {
             self.ids.apply(event, command.body, replica);
             match event {
                 Event::Filled(fill) if fill.is_reported() => {}
-                Event::Filled(fill) => _ = [&fill.taker, &fill.maker].map(|it| self.orders.fill(it, fill.quantity)),
+                Event::Filled(_) => _ = self.orders.fill(event),
                 _ => _ = self.orders.apply(event),
             }
         }
@@ -121,8 +122,8 @@ impl Table for Commands {
 
 /// Returns the instrument of a command that is not about one order, the filter of a mass cancel, and the terms of a
 /// reported trade.
-fn scope_of(command: &CommandFrame, replica: &Replica) -> Order {
-    let mut scope = Order::unknown(command.session, 0);
+fn scope_of(command: &CommandFrame, replica: &Replica) -> OrderColumns {
+    let mut scope = OrderColumns::unknown(command.session, 0);
     let is_decodable = reject_reason(replica) != Some(RejectReason::Skipped);
     scope.instrument = match is_decodable.then(|| engine::decode(command.body, replica.logic_version())) {
         Some(Ok(Command::MassCancel(filter))) => {

@@ -5,7 +5,8 @@ use crate::fix_fields::{FieldsOfEvent, FixFields, FixOrders};
 use crate::gateway_ids::client_order_id;
 use crate::gateway_rejects::GatewayReject;
 use crate::names::{Label, Named, command_name};
-use crate::orders::{Order, Orders};
+use crate::order_columns::OrderColumns;
+use crate::orders::Orders;
 use crate::requests::{Action, Request};
 use crate::tables::{Table, event_number, signed_fee};
 use crate::writer::{Amount, Priced, SESSION, Writer};
@@ -57,7 +58,7 @@ pub struct Row {
     kind: &'static str,
     order_id: Option<u64>,
     id: ClientId,
-    order: Order,
+    order: OrderColumns,
     phase: TradingPhase,
     detail: Detail,
     fix: Option<FixFields>,
@@ -116,7 +117,7 @@ struct EventRows<'a> {
 impl EventRows<'_> {
     /// Adds the row of the event's own order, or of a trade's taker.
     #[inline]
-    fn push(&mut self, kind: &'static str, order_id: Option<u64>, id: ClientId, order: Order, detail: Detail) {
+    fn push(&mut self, kind: &'static str, order_id: Option<u64>, id: ClientId, order: OrderColumns, detail: Detail) {
         let phase = order.instrument.and_then(|id| self.replica.engine().phase(id)).unwrap_or_default();
         let (seq, time_ns, event) = (self.frame.seq, self.frame.time_ns, event_number(self.index, false));
         let [fix, next] = std::mem::take(&mut self.fix);
@@ -126,7 +127,7 @@ impl EventRows<'_> {
 
     /// Adds the rows of a trade's taker and maker.
     #[inline]
-    fn push_both(&mut self, kind: &'static str, sides: [(u64, Order, Trade); 2], ids: [ClientId; 2]) {
+    fn push_both(&mut self, kind: &'static str, sides: [(u64, OrderColumns, Trade); 2], ids: [ClientId; 2]) {
         for ((order_id, order, trade), id) in sides.into_iter().zip(ids) {
             self.push(kind, Some(order_id), id, order, Detail::Trade(trade));
         }
@@ -159,24 +160,25 @@ impl OrderEvents {
     }
 
     #[inline]
-    fn fill(&mut self, fill: &Fill) -> [(u64, Order, Trade); 2] {
-        [(&fill.taker, Liquidity::Removed), (&fill.maker, Liquidity::Added)].map(|(party, liquidity)| {
+    fn fill(&mut self, event: &Event, fill: &Fill) -> [(u64, OrderColumns, Trade); 2] {
+        let [taker, maker] = self.orders.fill(event);
+        let side = |order_id, order, liquidity| {
             let liquidity = if fill.auction { Liquidity::Auction } else { liquidity };
-            let trade =
-                Trade { id: fill.trade_id, price: fill.price, quantity: fill.quantity, fees: fill.fees, liquidity };
-            (party.order_id, self.orders.fill(party, fill.quantity), trade)
-        })
+            let Fill { trade_id: id, price, quantity, fees, .. } = *fill;
+            (order_id, order, Trade { id, price, quantity, fees, liquidity })
+        };
+        [side(fill.taker.order_id, taker, Liquidity::Removed), side(fill.maker.order_id, maker, Liquidity::Added)]
     }
 
     #[cold]
-    fn bust(&self, bust: &TradeBusted, replica: &Replica) -> [(u64, Order, Trade); 2] {
+    fn bust(&self, bust: &TradeBusted, replica: &Replica) -> [(u64, OrderColumns, Trade); 2] {
         let TradeBusted { trade_id, price, quantity, instrument, first_side, fees, .. } = *bust;
         let second_side = if first_side == Side::Buy { Side::Sell } else { Side::Buy };
         let accounts = replica.engine().trade_accounts(trade_id);
         [(0, bust.first, first_side), (1, bust.second, second_side)].map(|(index, party, side)| {
             let (instrument, account) = (Some(instrument), accounts.map(|accounts| accounts[index]));
-            let ended = Order { instrument, account, side, leaves: Some(0).into(), ..Order::unknown(party.session, 0) };
-            let order = Order { cl_ord_id: party.cl_ord_id, ..*self.orders.get(party.order_id).unwrap_or(&ended) };
+            let ended = OrderColumns { instrument, account, side, leaves: Some(0).into(), ..OrderColumns::unknown(party.session, 0) };
+            let order = OrderColumns { cl_ord_id: party.cl_ord_id, ..self.orders.get(party.order_id).unwrap_or(ended) };
             let trade = Trade { id: trade_id, price, quantity: -quantity, fees, liquidity: Liquidity::NullVal };
             (party.order_id, order, trade)
         })
@@ -198,10 +200,10 @@ impl OrderEvents {
             Action::Reduce => "reduce_rejected",
             Action::Replace => "replace_rejected",
         };
-        let Order { session, cl_ord_id, instrument, side, .. } = terms;
+        let OrderColumns { session, cl_ord_id, instrument, side, .. } = terms;
         let (own_id, order) = match order_id.zip(addressed) {
             Some((order_id, order)) => (self.ids.get(order_id, order.cl_ord_id), order),
-            None => (orig_id, Order { instrument, side, ..Order::unknown(session, cl_ord_id) }),
+            None => (orig_id, OrderColumns { instrument, side, ..OrderColumns::unknown(session, cl_ord_id) }),
         };
         out.push(kind, order_id, own_id, order, Detail::Rejected(Box::new(Reject { request_id: id, ..reject })));
     }
@@ -243,7 +245,7 @@ impl Table for OrderEvents {
             let (ids, fix) = (self.ids.apply(event, command.body, replica), self.fix.apply(event, command.body));
             let out = &mut EventRows { frame, replica, index, fix, rows };
             match event {
-                Event::Filled(fill) if !fill.is_reported() => out.push_both("filled", self.fill(fill), ids),
+                Event::Filled(fill) if !fill.is_reported() => out.push_both("filled", self.fill(event, fill), ids),
                 Event::TradeBusted(bust) if !bust.is_reported() => {
                     out.push_both("busted", self.bust(bust, replica), ids)
                 }
