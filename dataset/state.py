@@ -1,8 +1,9 @@
 """A venue's state at one moment of its journal: books, orders, positions, funds and the engine."""
 
+from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass
-from decimal import Context, Decimal
+from decimal import Decimal
 from functools import cached_property
 from itertools import zip_longest
 from typing import NamedTuple
@@ -13,6 +14,7 @@ from seriatim.dataset.source import JournalRange
 from seriatim.dataset.times import format_time
 from seriatim.engine import NO_PRICE, Engine, Funds, Instrument, InstrumentTable
 from seriatim.engine.engine import LEVELS_MAX
+from seriatim.engine.position import net_quantity
 from seriatim.engine.sections import Sections
 from seriatim.engine.values import checked_int
 from seriatim.errors import ConfigError, PositionGone
@@ -21,7 +23,6 @@ from seriatim.schemas import OrdType, Side, TimeInForce, TradingPhase
 from seriatim.sequencer.recovery.snapshot_file import MAGIC
 from seriatim.sequencer.settings import session_settings
 
-_EXACT = Context(prec=100)
 SYMBOLS_SHOWN = 20
 """Maximum number of symbols that an error lists."""
 
@@ -140,13 +141,13 @@ class JournalState:
             if replica.ledger.is_partial():
                 raise PositionGone(f"{self._source.folder} is truncated, so positions are partial: read its archive", 0)
             held = sorted(replica.ledger.positions())
-        net: dict[tuple[int, int, Instrument], Decimal] = {}
+        by_latest = defaultdict[tuple[int, int, Instrument], list[tuple[Decimal, int]]](list)
         for (session, account, instrument), lots in held:
-            key = session, account, self._terms.current(instrument)
-            net[key] = _EXACT.add(net.get(key, 0), self._terms[instrument].to_quantity(lots))
+            latest = self._terms.current(instrument)
+            by_latest[session, account, latest].append((self._terms[instrument].lot_size, lots))
         positions = []
-        for (session, account, terms), quantity in net.items():
-            if quantity:
+        for (session, account, terms), lots_held in by_latest.items():
+            if quantity := net_quantity(lots_held):
                 user, name = self._owners.get(session, (None, None))
                 positions.append(NetPosition(user, session, name, account, terms.symbol, quantity))
         return positions

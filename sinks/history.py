@@ -12,6 +12,7 @@ import numpy as np
 from seriatim.engine import NO_PRICE, EventKind
 from seriatim.engine.amounts import EXACT
 from seriatim.engine.fill_fees import fee_column, is_funded
+from seriatim.engine.position import trade_sides
 from seriatim.schemas import CancelReason, Liquidity, OrdType, Side, TimeInForce
 
 Columns = dict[str, np.ndarray]
@@ -86,24 +87,18 @@ def trades(rows: np.ndarray) -> Columns:
 
 def executions(rows: np.ndarray) -> Columns:
     """Return a row for each side of each matched trade, and rows with negative quantity for each bust."""
-    rows, is_busted = _trades_and_busts(rows, where=rows["order_id"] != 0)
-    taker_liquidity, maker_liquidity = (
-        rows["liquidity"],
-        np.where(rows["liquidity"] == Liquidity.REMOVED, Liquidity.ADDED, rows["liquidity"]),
-    )
-    is_trade = np.repeat(~is_busted, 2)
-    doubled = np.repeat(rows, 2)
+    sides, _ = trade_sides(rows)
+    is_trade = sides["kind"] == EventKind.FILLED
     return {
-        **_key_columns(doubled, _interleave(2 * rows["index"], 2 * rows["index"] + 1)),
-        "trade_id": doubled["orig_cl_ord_id"],
-        **{name: _interleave(rows[name], rows[f"contra_{name}"]) for name in ("order_id", "session", "cl_ord_id")},
-        "instrument": doubled["instrument"],
-        "side": _name_column(_interleave(rows["side"], Side.BUY + Side.SELL - rows["side"]), SIDES),
-        "price": doubled["price"],
-        "quantity": np.where(is_trade, doubled["quantity"], -doubled["quantity"]),
-        "left": np.ma.array(_interleave(rows["leaves"], rows["contra_leaves"]), mask=~is_trade),
-        "liquidity": _name_column(_interleave(taker_liquidity, maker_liquidity), LIQUIDITIES, is_trade),
-        "fee": fees(rows).ravel(),
+        **_key_columns(sides, 2 * sides["index"] + np.arange(len(sides), dtype=np.uint32) % 2),
+        "trade_id": sides["orig_cl_ord_id"],
+        **_select_columns(sides, "order_id", "session", "cl_ord_id", "instrument"),
+        "side": _name_column(sides["side"], SIDES),
+        "price": sides["price"],
+        "quantity": np.where(is_trade, sides["quantity"], -sides["quantity"]),
+        "left": np.ma.array(sides["leaves"], mask=~is_trade),
+        "liquidity": _name_column(sides["liquidity"], LIQUIDITIES, is_trade),
+        "fee": fees(_trades_and_busts(rows, where=rows["order_id"] != 0)[0]).ravel(),
     }
 
 
@@ -132,10 +127,6 @@ def _key_columns(rows: np.ndarray, event: np.ndarray) -> Columns:
 
 def _select_columns(rows: np.ndarray, *names: str) -> Columns:
     return {name: rows[name] for name in names}
-
-
-def _interleave(own: np.ndarray, contra: np.ndarray) -> np.ndarray:
-    return np.stack((own, contra), axis=1).ravel()
 
 
 def _name_column(

@@ -7,6 +7,7 @@ import numpy as np
 
 from seriatim.engine import EventKind, Instrument, instrument_of
 from seriatim.engine.order_state import OrderState, accepts, earlier_orders, states_after
+from seriatim.engine.position import trade_sides
 from seriatim.engine.terms import retirements
 from seriatim.recorder.event_log import Events
 from seriatim.schemas import Side
@@ -37,7 +38,7 @@ UPDATE_STATES = f"""
 ADD_TO_POSITIONS = """
     INSERT INTO seriatim.positions AS positions
     SELECT sides.session, coalesce(account, CASE sides.side WHEN 1 THEN buy_account ELSE sell_account END, 0),
-        sides.instrument, sum(CASE sides.side WHEN 1 THEN sides.quantity ELSE -sides.quantity END)
+        sides.instrument, sum(sides.lots)
     FROM sides LEFT JOIN seriatim.orders USING (order_id) LEFT JOIN seriatim.earlier_trades USING (trade_id)
     GROUP BY 1, 2, 3
     ON CONFLICT (session, account, instrument) DO UPDATE SET lots = positions.lots + excluded.lots
@@ -46,19 +47,20 @@ ADD_TO_POSITIONS = """
 database; its account is then in `earlier_trades`.
 """
 GIVEN_SIDES = """
-    WITH sides (trade_id, order_id, session, instrument, side, quantity) AS (
+    WITH sides (trade_id, order_id, session, instrument, side, lots) AS (
         SELECT * FROM unnest(%s::bigint[], %s::bigint[], %s::bigint[], %s::bigint[], %s::smallint[], %s::bigint[])
     )
 """
 UNDONE_SIDES = """
-    WITH sides AS (
+    WITH reversals AS (
         SELECT trade_id, order_id, session, instrument, side, price, quantity FROM seriatim.busts
         WHERE seq >= %(seq)s AND order_id <> 0
         UNION ALL
         SELECT trade_id, order_id, session, trades.instrument, side, trades.price, -trades.quantity
         FROM seriatim.trades CROSS JOIN LATERAL (VALUES (buy_order), (sell_order)) AS parties (order_id)
         JOIN seriatim.orders USING (order_id) WHERE trades.seq >= %(seq)s
-    )
+    ),
+    sides AS (SELECT *, CASE side WHEN 1 THEN quantity ELSE -quantity END AS lots FROM reversals)
 """
 TAKE_BACK = (
     UNDONE_SIDES + ADD_TO_POSITIONS,
@@ -93,7 +95,7 @@ def write_events(connection: Connection, events: Events) -> None:
     trades = events.rows[np.isin(events.rows["kind"], (EventKind.FILLED, EventKind.TRADE_BUSTED))]
     if len(trades):
         _write_trades(connection, trades)
-        _write_sides(connection, trades[trades["order_id"] != 0])
+        _write_sides(connection, trades)
         _write_busts(connection, trades[trades["order_id"] == 0])  # of reported trades, so that they can be undone
 
 
@@ -167,14 +169,9 @@ def _write_trades(connection: Connection, events: np.ndarray) -> None:
 
 def _write_sides(connection: Connection, trades: np.ndarray) -> None:
     """Add both sides of trades and busts to the positions, and record each bust's sides in `busts`."""
-    makers = trades.copy()
-    makers["order_id"], makers["session"] = trades["contra_order_id"], trades["contra_session"]
-    makers["side"] = Side.BUY + Side.SELL - trades["side"]
-    sides = np.concatenate((trades, makers))
-    is_bust = sides["kind"] == EventKind.TRADE_BUSTED
+    sides, lots = trade_sides(trades)
     _write_busts(connection, sides)
-    columns = [sides[name] for name in ("orig_cl_ord_id", "order_id", "session", "instrument", "side")]
-    columns.append(np.where(is_bust, -sides["quantity"], sides["quantity"]))
+    columns = *(sides[name] for name in ("orig_cl_ord_id", "order_id", "session", "instrument", "side")), lots
     connection.execute((GIVEN_SIDES + ADD_TO_POSITIONS).encode(), [_array(column.tolist()) for column in columns])
 
 

@@ -3,20 +3,19 @@
 import json
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
-from decimal import Context, Decimal
+from decimal import Decimal
 from typing import Any
 
 import numpy as np
 
 from seriatim.engine import EventKind, Instrument, InstrumentTable
 from seriatim.engine.order_state import OrderState, states_after
+from seriatim.engine.position import EXACT, net_quantity, trade_sides
 from seriatim.sinks import history
 from seriatim.sinks.store import LiveOrder
 
 IMMUTABLE_FIELDS = "session", "account", "symbol", "side"
 """The immutable fields of an open order's hash, copied from the order's first stream entry."""
-EXACT = Context(prec=100)
-"""A context that never rounds a price, quantity or position. Operators such as unary minus round to 28 digits."""
 
 Entry = tuple[tuple[int, int], dict[str, Any]]
 """The seq and event of a row, and its fields."""
@@ -73,9 +72,8 @@ def live_order_fields(order: LiveOrder, instrument: Instrument) -> Order:
 
 def position_changes(events: np.ndarray, instruments: InstrumentTable) -> dict[str, Decimal]:
     """Return the net quantity of the executions by `SESSION/SYMBOL`."""
-    executions = history.executions(events)
-    lots = np.where(executions["side"] == "buy", executions["quantity"], -executions["quantity"])
-    columns = executions["session"], executions["instrument"], lots
+    sides, lots = trade_sides(events)
+    columns = sides["session"], sides["instrument"], lots
     return _by_symbol(zip(*(column.tolist() for column in columns), strict=True), instruments)
 
 
@@ -84,11 +82,10 @@ def _by_symbol(lots_held: Iterable[tuple[int, ...]], instruments: InstrumentTabl
     net: dict[tuple[int, int], int] = defaultdict(int)
     for session, instrument, lots in lots_held:
         net[session, instrument] += lots
-    totals: dict[str, Decimal] = defaultdict(Decimal)
+    held: dict[str, list[tuple[Decimal, int]]] = defaultdict(list)
     for (session, instrument), lots in net.items():
-        key = f"{session}/{_position_name(instrument, instruments)}"
-        totals[key] = EXACT.fma(instruments[instrument].lot_size, lots, totals[key])
-    return totals
+        held[f"{session}/{_position_name(instrument, instruments)}"].append((instruments[instrument].lot_size, lots))
+    return {key: net_quantity(each) for key, each in held.items()}
 
 
 def _position_name(instrument: int, instruments: InstrumentTable) -> str:

@@ -1,21 +1,21 @@
-"""The fees and contract multipliers of a backtest, and all arithmetic of its money."""
+"""The fees and contract multipliers of a backtest, and its totals after costs."""
 
 from collections.abc import Callable, Mapping
 from contextlib import suppress
-from decimal import Context, Decimal, localcontext
+from decimal import Decimal, localcontext
 from difflib import get_close_matches
 from typing import NamedTuple
 
 from seriatim.dataset.identity import current_ids, instruments_at
 from seriatim.dataset.journal import Journal
-from seriatim.engine import InstrumentLookupError, InstrumentTable
+from seriatim.engine import Instrument, InstrumentLookupError, InstrumentTable, Side
+from seriatim.engine.position import EXACT, Position
 from seriatim.errors import ConfigError
 
 Amount = Decimal | float | str
 BySymbol = Amount | Mapping[str, Amount] | Mapping[str | None, Amount] | None
 """One amount for all symbols, or an amount by symbol, where the key None stands for all others."""
 
-EXACT = Context(prec=200)
 AMOUNT_MAX = 10**12
 """Bounds a fee per lot and a multiplier, like a price in ticks, so that every fee fits an Arrow decimal."""
 ROLES = "maker", "taker"
@@ -30,49 +30,49 @@ class Costs(NamedTuple):
     taker_fee_per_lot: Decimal = Decimal(0)
     multiplier: Decimal = Decimal(1)
 
-    def value(self, price: Decimal, quantity: Decimal) -> Decimal:
-        """The value of a quantity, in currency."""
-        with localcontext(EXACT):
-            return price * quantity * self.multiplier
-
     def fee(self, liquidity: str, price: Decimal, quantity: Decimal, lot_size: Decimal) -> Decimal:
         """The fee of a fill. In an auction both parties pay the taker's fees, as at a venue with funds."""
         is_maker = liquidity == "added"
         rate = self.maker_fee_rate if is_maker else self.taker_fee_rate
         per_lot = self.maker_fee_per_lot if is_maker else self.taker_fee_per_lot
         with localcontext(EXACT):
-            return abs(self.value(price, quantity)) * rate + quantity / lot_size * per_lot
+            return abs(price * quantity * self.multiplier) * rate + quantity / lot_size * per_lot
 
 
 class Holding(NamedTuple):
     """The totals of the fills so far in one instrument."""
 
     costs: Costs
+    positions: Mapping[int, Position] = {}
+    """The position under each id that the instrument has had."""
     bought: Decimal = Decimal(0)
-    sold: Decimal = Decimal(0)
-    cash: Decimal = Decimal(0)
-    """Sales minus purchases."""
     fees: Decimal = Decimal(0)
 
     @property
     def position(self) -> Decimal:
         """The quantity held; negative if short."""
-        return EXACT.subtract(self.bought, self.sold)
-
-    def after(self, side: str, price: Decimal, quantity: Decimal, fee: Decimal) -> "Holding":
-        """The totals with one more fill."""
-        value = self.costs.value(price, quantity)
         with localcontext(EXACT):
-            if side == "buy":
-                return self._replace(bought=self.bought + quantity, cash=self.cash - value, fees=self.fees + fee)
-            return self._replace(sold=self.sold + quantity, cash=self.cash + value, fees=self.fees + fee)
+            return sum((each.quantity for each in self.positions.values()), Decimal(0))
+
+    @property
+    def sold(self) -> Decimal:
+        """The quantity sold."""
+        return EXACT.subtract(self.bought, self.position)
+
+    def after(self, terms: Instrument, side: Side, price: Decimal, quantity: Decimal, fee: Decimal) -> "Holding":
+        """The totals with one more fill."""
+        before = self.positions.get(terms.id) or Position(terms.tick_size, terms.lot_size)
+        positions = {**self.positions, terms.id: before.after(side, terms.to_lots(quantity), terms.to_ticks(price))}
+        bought = EXACT.add(self.bought, quantity) if side == Side.BUY else self.bought
+        return Holding(self.costs, positions, bought, EXACT.add(self.fees, fee))
 
     def profit(self, mark: Decimal | None) -> Decimal | None:
         """The profit after fees, with the position valued at `mark`. None for a position without a mark."""
         if mark is None and self.position:
             return None
         with localcontext(EXACT):
-            return self.cash - self.fees + self.costs.value(mark or Decimal(0), self.position)
+            gross = sum((each.profit(mark or Decimal(0)) for each in self.positions.values()), Decimal(0))
+            return gross * self.costs.multiplier - self.fees
 
 
 class CostSchedule:

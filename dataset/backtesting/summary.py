@@ -8,11 +8,13 @@ from typing import Any
 import pyarrow as pa
 
 from seriatim.dataset._valid_trades import pc, valid_trades
-from seriatim.dataset.backtesting.costs import EXACT, CostSchedule, Holding
+from seriatim.dataset.backtesting.costs import CostSchedule, Holding
 from seriatim.dataset.backtesting.result import RECORDING_USER, InstrumentSummary
 from seriatim.dataset.identity import current_ids, holders_of, instruments_at
 from seriatim.dataset.journal import Journal
 from seriatim.dataset.tables import DECIMALS, DECIMALS_MAX, Table
+from seriatim.engine import Side
+from seriatim.engine.position import EXACT
 
 FILL_COLUMNS = "seq", "time", "trade_id", "order_id", "client_order_id", "session", "instrument", "symbol", "side"
 FILL_COLUMNS += "trade_price", "trade_quantity", "liquidity"
@@ -83,8 +85,9 @@ class ProgramActivity:
     def holdings(self, instrument: int) -> list[Holding]:
         """The totals before the first of `fills_of`, and after each."""
         holdings = [Holding(self._costs[instrument])]
-        for fill in _rows(self.fills_of(instrument), "side", "price", "quantity", "fee"):
-            holdings.append(holdings[-1].after(*fill))
+        fills = _rows(self.fills_of(instrument), "instrument", "side", "price", "quantity", "fee")
+        for each, side, *amounts in fills:
+            holdings.append(holdings[-1].after(self._instruments[each], Side[side.upper()], *amounts))
         return holdings
 
     def _ids(self, instrument: int) -> pa.Array:

@@ -15,6 +15,7 @@ pub mod limits;
 mod live_orders;
 pub mod logic;
 pub mod order_state;
+pub mod position;
 mod protocol;
 mod queue;
 mod recent_trades;

@@ -1,8 +1,8 @@
-"""Positions with their average price, realized profit and fees, from the sums that the native core keeps."""
+"""Writes positions with their average price, realized profit and fees, as `GET /positions` returns them."""
 
 from decimal import Decimal, localcontext
 
-from seriatim._core.http_orders import COST_SCALE
+from seriatim.engine.position import EXACT, Position, net_quantity
 
 Sizes = list[tuple[int, int]]
 """The mantissas and exponents of a tick size and a lot size."""
@@ -12,8 +12,6 @@ Holding = tuple[Sizes, list[int]]
 """The units of a cost basis, and its lots, cost and net payment."""
 NativePosition = tuple[bytes, bool, LotsHeld, Holding | None, str | None]
 """An instrument's latest symbol, whether it is delisted, the position in it, and its fees."""
-PRECISION = 160
-"""Enough digits for a 128-bit cost in the largest and the smallest ticks and lots."""
 AVERAGE_DIGITS = 6
 """Decimal places beyond those of the tick size, as in an order's average price."""
 
@@ -22,7 +20,7 @@ def positions_of(rows: list[NativePosition]) -> list[dict[str, str | bool]]:
     """Return a `schema.Position` for each instrument. Delisted ones come first, so that a client that stores them by
     symbol keeps the listed one.
     """
-    with localcontext(prec=PRECISION):
+    with localcontext(EXACT):
         return [
             {
                 "instrument": symbol.partition(b"\0")[0].decode("latin-1"),
@@ -35,18 +33,18 @@ def positions_of(rows: list[NativePosition]) -> list[dict[str, str | bool]]:
 
 
 def _amounts(lots_held: LotsHeld, holding: Holding | None) -> dict[str, str]:
-    quantity = sum((lots * _decimals(sizes)[1] for sizes, lots in lots_held), Decimal(0))
+    quantity = net_quantity((_decimals(sizes)[1], lots) for sizes, lots in lots_held)
     fields = {"quantity": f"{quantity:f}"}
     if holding is None:
         return fields
     (tick, lot), (lots, scaled_cost, paid) = _decimals(holding[0]), holding[1]
-    if lots * lot != quantity:  # a checkpoint of version 1 has no costs
+    position, latest_tick = Position(tick, lot, (lots, scaled_cost, paid)), _decimals(lots_held[-1][0])[0]
+    if position.quantity != quantity:  # a checkpoint of version 1 has no costs
         return fields
-    cost, latest_tick = scaled_cost * tick * lot / COST_SCALE, _decimals(lots_held[-1][0])[0]
-    if quantity:
-        fields["average_price"] = _text(cost / quantity, latest_tick, tick)
-    fields["cost"] = _text(cost, latest_tick, tick * quantity)
-    fields["realized_profit"] = _text(cost - paid * tick * lot, latest_tick, tick * quantity)
+    if (average := position.average_price) is not None:
+        fields["average_price"] = _text(average, latest_tick, tick)
+    fields["cost"] = _text(position.cost, latest_tick, tick * quantity)
+    fields["realized_profit"] = _text(position.realized_profit, latest_tick, tick * quantity)
     return fields
 
 

@@ -1,9 +1,10 @@
 //! A session's state as of one of its events. `docs/internals/checkpoint-format.md` has the byte format.
 
-use crate::cost_basis::CostBasis;
 use crate::encoding::{Decoder, Encoder};
 use crate::order_encoding::{read_order, write_order};
+use crate::position_encoding::{read_basis, write_basis};
 use engine::order_state::Order;
+use engine::position::CostBasis;
 use std::collections::BTreeMap;
 
 /// The versions of the encoding.
@@ -143,7 +144,7 @@ impl SessionCheckpoint {
             out.count(self.costs.len());
             for (instrument, cost) in &self.costs {
                 out.unsigned(*instrument);
-                cost.write(out);
+                write_basis(cost, out);
             }
         }
     }
@@ -163,9 +164,7 @@ impl SessionCheckpoint {
             last_evicted: input.unsigned()?,
             gateway: input.bytes()?.to_vec(),
             costs: match version {
-                WITH_COSTS => {
-                    input.list(|input| Some((input.unsigned()?, CostBasis::read(input)?)))?.into_iter().collect()
-                }
+                WITH_COSTS => input.list(|input| Some((input.unsigned()?, read_basis(input)?)))?.into_iter().collect(),
                 _ => BTreeMap::new(),
             },
         };

@@ -4,14 +4,14 @@
 //! until the engine can no longer bust it, and only then settled.
 
 use crate::checkpoint::SessionCheckpoint;
-use crate::cost_basis::{CostBasis, Holding};
 use crate::encoding::{Decoder, Encoder};
 use crate::fees::{PositionFees, SessionFees};
 use crate::lineages::Lineages;
-use engine::command::Side;
+use crate::position_encoding::{read_sized_basis, write_sized_basis};
 use engine::fees::FillFees;
 use engine::limits::TRADES_KEPT;
 use engine::order_state::trade_id;
+use engine::position::{CostBasis, SizedBasis, signed_lots};
 use engine::rows::EventRow;
 use messages::trade_busted_codec;
 use std::collections::{BTreeMap, VecDeque};
@@ -24,7 +24,7 @@ const FORMAT_WITH_FEES: u8 = 65;
 const FORMAT_WITH_POSITION_FEES: u8 = 66;
 
 /// Holdings by the instrument's [first id](Lineages::first_id). `None` marks a cost that has overflowed.
-pub type Totals = BTreeMap<u32, Option<Holding>>;
+pub type Totals = BTreeMap<u32, Option<SizedBasis>>;
 
 /// The session's side of a trade.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -82,7 +82,7 @@ impl Holdings {
         }
         let mut holdings = Self::default();
         for it in &checkpoint.executions {
-            let lots = signed(it.side, it.quantity);
+            let lots = signed_lots(it.side.into(), it.quantity);
             holdings.add(Fill { trade_id: it.trade_id, instrument: it.instrument, lots, price: it.price }, it.is_bust);
         }
         holdings
@@ -90,7 +90,7 @@ impl Holdings {
 
     /// Applies a fill or a bust.
     pub fn apply(&mut self, event: &EventRow) {
-        let lots = signed(event.side, event.quantity);
+        let lots = signed_lots(event.side.into(), event.quantity);
         let fill = Fill { trade_id: trade_id(event), instrument: event.instrument, lots, price: event.price };
         let is_bust = u16::from(event.kind) == trade_busted_codec::SBE_TEMPLATE_ID;
         if is_bust {
@@ -161,7 +161,7 @@ impl Holdings {
         for (first_id, holding) in &self.settled {
             out.unsigned(*first_id);
             out.unsigned(holding.is_some());
-            holding.inspect(|holding| holding.write(out));
+            holding.inspect(|holding| write_sized_basis(holding, out));
         }
         out.count(self.fills.len());
         let mut previous_id = 0;
@@ -200,8 +200,9 @@ impl Holdings {
         let stores_position_fees = *format == FORMAT_WITH_POSITION_FEES;
         let position_fees =
             if stores_position_fees { PositionFees::read(input)? } else { PositionFees::derive(checkpoint, &fees) };
-        let settled = input
-            .list(|input| Some((input.unsigned()?, if input.flag()? { Some(Holding::read(input)?) } else { None })))?;
+        let settled = input.list(|input| {
+            Some((input.unsigned()?, if input.flag()? { Some(read_sized_basis(input)?) } else { None }))
+        })?;
         let (mut holdings, mut trade_id) = (
             Self { settled: Totals::from_iter(settled), fees, position_fees, stores_position_fees, ..Self::default() },
             0_u64,
@@ -237,7 +238,7 @@ impl Fill {
 
 /// Returns `None`, and changes nothing, if the instrument is unknown.
 fn add_trade(totals: &mut Totals, instrument: u32, basis: CostBasis, lineages: &Lineages) -> Option<()> {
-    let trade = Holding { sizes: lineages.sizes(instrument)?, basis };
+    let trade = SizedBasis { sizes: lineages.sizes(instrument)?, basis };
     let entry = totals.entry(lineages.first_id(instrument));
     entry.and_modify(|held| *held = held.and_then(|held| held.after(trade))).or_insert(Some(trade));
     Some(())
@@ -247,8 +248,4 @@ fn add_trade(totals: &mut Totals, instrument: u32, basis: CostBasis, lineages: &
 /// `TRADES_KEPT`, and the trades before it can still be busted.
 fn trades_between(earlier: &Fill, later: &Fill) -> u64 {
     (later.trade_id - earlier.trade_id) % TRADES_KEPT as u64
-}
-
-fn signed(side: u8, quantity: i64) -> i64 {
-    if side == Side::Buy as u8 { quantity } else { -quantity }
 }

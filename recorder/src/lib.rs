@@ -4,7 +4,6 @@
 
 pub mod attribution;
 pub mod checkpoint;
-pub mod cost_basis;
 pub mod day_volumes;
 pub mod encoding;
 pub mod excerpt;
@@ -19,6 +18,7 @@ pub mod order_encoding;
 mod order_table;
 pub mod owners;
 pub mod pieces;
+mod position_encoding;
 mod session;
 pub mod session_index;
 pub mod span;

@@ -1,11 +1,9 @@
 //! The ids that an instrument has had through its amendments, and their sizes.
 
-use engine::command::{Decimal, Instrument};
+use engine::command::Instrument;
+pub use engine::position::Sizes;
 use engine::{Engine, ListingStatus};
 use std::collections::{BTreeMap, BTreeSet};
-
-/// A tick size and a lot size.
-pub type Sizes = [Decimal; 2];
 
 /// The sizes and the predecessor of each instrument id.
 #[derive(Default)]

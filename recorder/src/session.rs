@@ -1,14 +1,13 @@
 //! One session's part of the ledger.
 
 use crate::checkpoint::{EXECUTIONS_KEPT, Execution, Fields, LiveOrder, Position, SessionCheckpoint};
-use crate::cost_basis::CostBasis;
 use crate::encoding::Encoder;
 use crate::gateway_state::GatewayState;
 use crate::holdings::Holdings;
 use crate::order_table::OrderTable;
-use engine::command::Side;
 use engine::index::Secret;
 use engine::order_state::{Order, State, trade_id};
+use engine::position::{CostBasis, position_change};
 use engine::rows::EventRow;
 use messages::{accepted_codec, accepted_extended_codec, filled_codec, trade_busted_codec};
 use sequencer::replica::Position as Stamp;
@@ -109,7 +108,7 @@ impl<G: GatewayState> SessionLedger<G> {
         let fallback = if is_fill { 0 } else { event.account }; // that field of a fill holds fee terms
         let account = found.as_ref().map_or(fallback, |(_, order)| order.now.account);
         if event.is_two_sided() {
-            let bought = if (event.side == Side::Buy as u8) == is_fill { event.quantity } else { -event.quantity };
+            let bought = position_change(event);
             *self.positions.entry((account, event.instrument)).or_default() += i128::from(bought);
             if let Some(named) = &mut self.named {
                 let cost = named.costs.entry(event.instrument).or_default();

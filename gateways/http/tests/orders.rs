@@ -446,3 +446,14 @@ fn a_retry_is_recognised_if_an_earlier_release_left_busts_out_of_its_checkpoint(
     venue.apply(OPERATOR, Command::BustTrade(BustTrade { trade_id: 4 }));
     assert_eq!(replaces_before_busts(1, BODY, &venue.orders, &venue.listings), sent);
 }
+
+#[test]
+fn a_position_may_exceed_64_bits_as_in_the_ledger() {
+    let held = |account| recorder::checkpoint::Position { account, instrument: 7, lots: i64::MAX.into() };
+    let checkpoint = SessionCheckpoint { positions: vec![held(1), held(2)], ..SessionCheckpoint::default() };
+    let mut orders = OrderTracker::from_checkpoint(&checkpoint, u32::MAX);
+    let kind = messages::filled_codec::SBE_TEMPLATE_ID as u8;
+    let fill = EventRow { kind, instrument: 7, side: Side::Buy as u8, quantity: 3, price: 1, ..EventRow::default() };
+    orders.on_events(&[fill], &mut Vec::new());
+    assert_eq!(orders.positions[&7].to_string(), "18446744073709551617");
+}

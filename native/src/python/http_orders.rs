@@ -77,7 +77,7 @@ type SizeFields = (i64, i8);
 
 /// A position; see `NativePosition` in `gateways/http/positions.py`.
 type PositionFields =
-    (Vec<u8>, bool, Vec<([SizeFields; 2], i64)>, Option<([SizeFields; 2], [i128; 3])>, Option<String>);
+    (Vec<u8>, bool, Vec<([SizeFields; 2], i128)>, Option<([SizeFields; 2], [i128; 3])>, Option<String>);
 
 /// The instrument listings, and the response to each reject.
 #[derive(Default)]
@@ -430,7 +430,4 @@ fn venue_busy() -> ProblemFields {
 pub mod http_orders {
     #[pymodule_export]
     use super::{OrderCodec, OrderTracker, history::HistoryPage, no_op, venue_busy};
-
-    #[pymodule_export]
-    const COST_SCALE: i128 = recorder::cost_basis::COST_SCALE;
 }

@@ -3,10 +3,10 @@
 use super::{BUY, SELL};
 use engine::command::{Decimal, Instrument};
 use engine::limits::{PRICE_MAX_TICKS, QUANTITY_MAX_LOTS, TRADES_KEPT};
+use engine::position::{COST_SCALE, CostBasis};
 use engine::rows::EventRow;
 use messages::{filled_codec, trade_busted_codec};
 use recorder::checkpoint::SessionCheckpoint;
-use recorder::cost_basis::{COST_SCALE, CostBasis};
 use recorder::holdings::Holdings;
 use recorder::lineages::Lineages;
 

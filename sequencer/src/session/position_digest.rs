@@ -1,7 +1,7 @@
 //! Tracks whether a session has a position, using one word per session.
 
-use engine::command::Side;
 use engine::event::Event;
+use engine::position::signed_lots;
 
 /// The sum over all instruments of the net lots times a per-instrument multiplier, modulo 2^64. It is 0 for a flat
 /// session. The multipliers are odd, so a position in one instrument never gives 0; positions in several do with a
@@ -33,8 +33,7 @@ pub(crate) fn changes(event: &Event) -> Option<[(u32, u64); 2]> {
         }
         _ => return None,
     };
-    let bought = if side == Side::Buy { lots } else { -lots };
-    let change = (bought as u64).wrapping_mul(multiplier(instrument));
+    let change = (signed_lots(side, lots) as u64).wrapping_mul(multiplier(instrument));
     Some([(taker, change), (maker, change.wrapping_neg())])
 }
 

@@ -5,16 +5,20 @@ from numpy.typing import NDArray
 from typing_extensions import Buffer
 
 __all__ = [
+    "COST_SCALE",
     "LOGIC_VERSION",
     "Engine",
     "EventDecoder",
     "Slots",
+    "add_trade",
     "apply_to_order_states",
     "downgrade_events",
     "encode_command",
     "measure_clock",
+    "trade_sides",
 ]
 
+COST_SCALE: int
 LOGIC_VERSION: int
 
 @final
@@ -91,6 +95,12 @@ def encode_command(row: Buffer | NDArray[Any]) -> bytes:
 
 def apply_to_order_states(states: NDArray[Any], events: NDArray[Any]) -> None:
     """Apply `EVENT` rows to `ORDER_STATE` rows, which are sorted by order id. Raises `EngineError`."""
+
+def add_trade(basis: tuple[int, int, int], side: int, quantity: int, price: int) -> tuple[int, int, int]:
+    """Return the lots, cost and net payment of a `CostBasis` after a trade. Raises OverflowError."""
+
+def trade_sides(events: NDArray[Any]) -> tuple[bytearray, bytearray]:
+    """The `EVENT` rows and the int64 lots of `seriatim.engine.position.trade_sides`."""
 
 def downgrade_events(events: NDArray[Any], schema_version: int) -> None:
     """Adapt `EVENT` rows to a peer of this schema version, in place."""

@@ -3,9 +3,7 @@ from typing import Any, Self, TypeAlias, final
 from numpy.typing import NDArray
 from typing_extensions import Buffer, disjoint_base
 
-__all__ = ["COST_SCALE", "HistoryPage", "OrderCodec", "OrderTracker", "no_op", "venue_busy"]
-
-COST_SCALE: int
+__all__ = ["HistoryPage", "OrderCodec", "OrderTracker", "no_op", "venue_busy"]
 """Units of a position's cost per tick and lot."""
 
 _Problem: TypeAlias = tuple[int, str, str]

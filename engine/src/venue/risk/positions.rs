@@ -1,6 +1,7 @@
 //! Positions and open quantities per risk entry and book.
 
 use crate::collections::registry::Registry;
+use crate::position::signed_lots;
 use crate::protocol::command::Side;
 
 /// An entry's position and open quantities in one book.
@@ -84,8 +85,7 @@ impl Positions {
     /// Adds a trade to the position.
     #[inline]
     pub fn trade(&mut self, entry: u32, book: u32, side: Side, lots: i64) {
-        let signed = if side == Side::Buy { lots } else { -lots };
-        self.get_or_insert(entry, book).traded += i128::from(signed);
+        self.get_or_insert(entry, book).traded += i128::from(signed_lots(side, lots));
     }
 
     /// Makes every current position the new baseline: adds `traded` to `set`, and resets `traded`.

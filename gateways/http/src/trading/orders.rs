@@ -6,12 +6,13 @@ use crate::trading::client_order_id::{cl_ord_id_of, client_order_id};
 use crate::trading::timeline::{Cursor, ResumePoint, Timeline};
 use engine::fees::FillFees;
 use engine::order_state::{Order, State, trade_id};
+use engine::position::position_change;
 use engine::rows::EventRow;
 use messages::event_flags::EventFlags;
 use messages::liquidity::Liquidity;
 use messages::{
     accepted_codec, accepted_extended_codec, events_missed_codec, filled_codec,
-    mass_cancel_response::MassCancelResponse, mass_cancelled_codec, outcome_codec, session_closed_codec, side::Side,
+    mass_cancel_response::MassCancelResponse, mass_cancelled_codec, outcome_codec, session_closed_codec,
     trade_busted_codec,
 };
 use recorder::fees::OrderFees;
@@ -106,7 +107,7 @@ pub struct OrderTracker {
     ended: VecDeque<u64>,
     executions: VecDeque<Execution>,
     /// By instrument: lots bought less lots sold.
-    pub positions: BTreeMap<u32, i64>,
+    pub positions: BTreeMap<u32, i128>,
     /// The costs of the positions. One is valid only if its quantity matches `positions`.
     pub holdings: Holdings,
     /// True if the venue has lost the session's first events, so that `positions` may lack trades.
@@ -288,9 +289,7 @@ impl OrderTracker {
 
     fn record_execution(&mut self, event: &EventRow) {
         let is_busted = u16::from(event.kind) == trade_busted_codec::SBE_TEMPLATE_ID;
-        let is_buy = event.side == Side::Buy as u8;
-        *self.positions.entry(event.instrument).or_default() +=
-            if is_buy == is_busted { -event.quantity } else { event.quantity };
+        *self.positions.entry(event.instrument).or_default() += i128::from(position_change(event));
         self.holdings.apply(event);
         self.push_execution(Execution {
             client_order_id: self.find(event.order_id).and_then(|known| known.client_order_id.clone()),
@@ -357,9 +356,6 @@ impl TrackedOrder {
         self.now.apply(event);
         if event.fees().is_funded() {
             self.fees.get_or_insert_default().apply(event, self.seq);
-        }
-        if u16::from(event.kind) == messages::replaced_codec::SBE_TEMPLATE_ID {
-            self.now.cl_ord_id = event.cl_ord_id;
         }
         if event.seq == self.seq {
             self.entered = self.now;

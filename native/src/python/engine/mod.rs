@@ -4,6 +4,7 @@ pub mod class;
 mod event_objects;
 mod executor;
 pub mod order_state;
+mod position;
 
 use pyo3::prelude::*;
 
@@ -24,8 +25,12 @@ pub mod engine {
     #[pymodule_export]
     use super::event_objects::EventDecoder;
     #[pymodule_export]
+    use super::position::{add_trade, trade_sides};
+    #[pymodule_export]
     use crate::python::slots::Slots;
 
+    #[pymodule_export]
+    const COST_SCALE: i128 = engine::position::COST_SCALE;
     #[pymodule_export]
     const LOGIC_VERSION: u32 = engine::LOGIC_VERSION;
 

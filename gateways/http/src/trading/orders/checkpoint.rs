@@ -36,8 +36,7 @@ impl OrderTracker {
             orders.add_live(tracked);
         }
         for position in &checkpoint.positions {
-            let lots = orders.positions.entry(position.instrument).or_default();
-            *lots = lots.wrapping_add(position.lots as i64); // exact whenever the sum over all accounts fits
+            *orders.positions.entry(position.instrument).or_default() += position.lots;
         }
         for (later, execution) in checkpoint.executions.iter().rev().enumerate().rev() {
             orders.push_execution(Execution {

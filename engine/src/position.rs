@@ -1,11 +1,31 @@
-//! The cost of a position by the average cost method, from which its average price and realized profit follow.
+//! Position arithmetic: how a trade or a bust changes a position, and the position's cost by the average cost method.
+//! Risk checks, the recorder, the HTTP gateway, the sinks and backtests all use it, so they agree.
 
-use crate::encoding::{Decoder, Encoder};
-use crate::lineages::Sizes;
-use engine::command::Decimal;
+use crate::protocol::command::{Decimal, Side};
+use crate::protocol::rows::EventRow;
+use messages::{filled_codec, trade_busted_codec};
 
 /// Fixed-point scale of [`CostBasis::cost`]. A hundred million of the largest orders still fit in an `i128`.
 pub const COST_SCALE: i128 = 1_000_000;
+
+/// A tick size and a lot size.
+pub type Sizes = [Decimal; 2];
+
+/// Returns the lots that one side of a trade adds to its position: negative for a sale.
+#[inline(always)]
+pub fn signed_lots(side: Side, quantity: i64) -> i64 {
+    if side == Side::Buy { quantity } else { -quantity }
+}
+
+/// Returns the lots that an event adds to the position of its `session`. A bust reverses its trade.
+#[inline(always)]
+pub fn position_change(event: &EventRow) -> i64 {
+    match u16::from(event.kind) {
+        filled_codec::SBE_TEMPLATE_ID => signed_lots(event.side.into(), event.quantity),
+        trade_busted_codec::SBE_TEMPLATE_ID => -signed_lots(event.side.into(), event.quantity),
+        _ => 0,
+    }
+}
 
 /// A position and its cost. Its realized profit is `cost` less `paid`, so rounding never changes the sum of realized
 /// and unrealized profit. The methods return `None` on overflow.
@@ -21,13 +41,13 @@ pub struct CostBasis {
 
 impl CostBasis {
     /// Returns the position that one trade opens. `lots` is negative for a sale.
-    pub(crate) fn of_trade(lots: i64, price: i64) -> Self {
+    pub fn of_trade(lots: i64, price: i64) -> Self {
         let paid = i128::from(lots) * i128::from(price);
         Self { lots: lots.into(), cost: paid.saturating_mul(COST_SCALE), paid }
     }
 
     /// Returns the position after a trade.
-    pub(crate) fn after(self, trade: Self) -> Option<Self> {
+    pub fn after(self, trade: Self) -> Option<Self> {
         let lots = self.lots.checked_add(trade.lots)?;
         let cost = if self.lots.signum() * trade.lots.signum() >= 0 {
             self.cost.checked_add(trade.cost)?
@@ -44,28 +64,20 @@ impl CostBasis {
         let whole = self.cost.checked_div(self.lots)?.checked_mul(lots)?;
         whole.checked_add((self.cost % self.lots).checked_mul(lots)? / self.lots)
     }
-
-    pub(crate) fn write(&self, out: &mut Encoder) {
-        [self.lots, self.cost, self.paid].into_iter().for_each(|value| out.signed(value));
-    }
-
-    pub(crate) fn read(input: &mut Decoder) -> Option<Self> {
-        Some(Self { lots: input.signed()?, cost: input.signed()?, paid: input.signed()? })
-    }
 }
 
 /// A cost basis over all ids of an instrument.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Holding {
+pub struct SizedBasis {
     /// The units of `basis`: the largest tick and lot that divide those of every trade.
     pub sizes: Sizes,
     /// The position and its cost.
     pub basis: CostBasis,
 }
 
-impl Holding {
-    /// Returns the holding after a trade, or `None` on overflow.
-    pub(crate) fn after(self, trade: Self) -> Option<Self> {
+impl SizedBasis {
+    /// Returns the basis after a trade, or `None` on overflow.
+    pub fn after(self, trade: Self) -> Option<Self> {
         let (tick, ticks) = common_unit([self.sizes[0], trade.sizes[0]])?;
         let (lot, lots) = common_unit([self.sizes[1], trade.sizes[1]])?;
         let converted = |basis: CostBasis, index: usize| {
@@ -74,19 +86,6 @@ impl Holding {
             Some(CostBasis { lots, cost: value(basis.cost)?, paid: value(basis.paid)? })
         };
         Some(Self { sizes: [tick, lot], basis: converted(self.basis, 0)?.after(converted(trade.basis, 1)?)? })
-    }
-
-    pub(crate) fn write(&self, out: &mut Encoder) {
-        for size in self.sizes {
-            out.signed(size.mantissa);
-            out.signed(size.exponent);
-        }
-        self.basis.write(out);
-    }
-
-    pub(crate) fn read(input: &mut Decoder) -> Option<Self> {
-        let mut size = || Some(Decimal { mantissa: input.signed().filter(|it| *it > 0)?, exponent: input.signed()? });
-        Some(Self { sizes: [size()?, size()?], basis: CostBasis::read(input)? })
     }
 }
 
