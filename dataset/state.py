@@ -8,6 +8,7 @@ from functools import cached_property
 from itertools import zip_longest
 from typing import NamedTuple
 
+from seriatim._core import engine as native
 from seriatim.auth.users import user_label
 from seriatim.dataset._wallets import WalletBalance, replica_funds, wallet_balances
 from seriatim.dataset.source import JournalRange
@@ -15,13 +16,11 @@ from seriatim.dataset.times import format_time
 from seriatim.engine import NO_PRICE, Engine, Funds, Instrument, InstrumentTable
 from seriatim.engine.engine import LEVELS_MAX
 from seriatim.engine.position import net_quantity
-from seriatim.engine.sections import Sections
 from seriatim.engine.values import checked_int
 from seriatim.errors import ConfigError, PositionGone
 from seriatim.recorder.ledger import LedgerReplica
 from seriatim.schemas import OrdType, Side, TimeInForce, TradingPhase
-from seriatim.sequencer.recovery.snapshot_file import MAGIC
-from seriatim.sequencer.settings import session_settings
+from seriatim.sequencer.settings import _sessions_from
 
 SYMBOLS_SHOWN = 20
 """Maximum number of symbols that an error lists."""
@@ -163,16 +162,12 @@ class JournalState:
     @cached_property
     def engine(self) -> Engine:
         """A matching engine in this state. Commands given to it change neither the journal nor the other attributes."""
-        return Engine.load(self._snapshot.payload(b"ENGN"))
-
-    @cached_property
-    def _snapshot(self) -> Sections:
-        return Sections(memoryview(self._replica.save(self._source.journal_id)), MAGIC)
+        return Engine.load(native.engine_snapshot(self._replica.release()))
 
     @cached_property
     def _owners(self) -> dict[int, tuple[str | None, str | None]]:
         """User and name of each session."""
-        sessions = session_settings(self._snapshot, self._replica.state.logic_version)
+        sessions = _sessions_from(native.replica_sessions(self._replica.release()))
         return {each.id: (None if each.over else user_label(each.user), each.name or None) for each in sessions}
 
     def _orders_of(self, session: int) -> Iterator[OpenOrder]:

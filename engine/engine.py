@@ -98,9 +98,9 @@ class Engine:
 
     def settings(self) -> "Settings":
         """Return the current settings: instruments with phases, rules and schedules, limits, kill switches and
-        positions. This takes a snapshot, plus about 0.3 s per million live orders if any limits are set.
+        positions. This takes a snapshot and loads it.
         """
-        from seriatim.engine.settings import settings_of  # noqa: PLC0415  a node does not need the snapshot reader
+        from seriatim.engine.settings import settings_of  # noqa: PLC0415  a node does not need these classes
 
         return settings_of(self.snapshot())
 

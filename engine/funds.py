@@ -3,12 +3,16 @@
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from decimal import Decimal
+from functools import lru_cache
+from typing import Any
 
-from seriatim.engine.amounts import EXACT
+from seriatim._core import engine as native
+from seriatim.engine.amounts import EXACT, from_millionths, from_units
 from seriatim.engine.commands import FundedInstrument, Instrument
 from seriatim.engine.errors import FieldOutOfRangeError
 from seriatim.engine.funds_commands import Asset, SetFees, Withdraw
-from seriatim.engine.values import byte_view, hashed_name, user_name
+from seriatim.engine.state.validation import instrument
+from seriatim.engine.values import hashed_name, user_name
 
 FEES_OWNER = "venue fees"
 """The owner that receives fees and pays rebates."""
@@ -87,15 +91,29 @@ def effective_fees(funds: Funds, owner: str) -> Iterator[tuple[Instrument, Decim
 
 def read_funds(payload: bytes | bytearray | memoryview) -> Funds:
     """Parse the payload of a `FUND` section or of a funds query, which may be empty. Raises `SnapshotError`."""
-    from seriatim.engine.state.snapshot import funds, packing  # noqa: PLC0415  a node does not need the snapshot reader
+    if not payload:
+        return Funds()
+    entries = native.read_funds(payload)
+    return Funds(
+        tuple(Asset(*each) for each in entries["assets"]),
+        _funded_instruments(tuple(entries["instruments"])),
+        tuple(
+            SetFees(from_millionths(maker), from_millionths(taker), number, owner)
+            for owner, number, maker, taker in entries["fees"]
+        ),
+        tuple(Balance(*wallet, from_units(*total), from_units(*held)) for wallet, total, held in entries["balances"]),
+        tuple(TransferSource(*each) for each in entries["sources"]),
+        tuple(
+            Withdraw(source, number, owner, asset, from_units(*amount), account)
+            for source, number, (owner, account, asset), amount in entries["withdrawals"]
+        ),
+        frozenset(entries["retired"]),
+    )
 
-    return funds.parse(packing.SectionReader(memoryview(payload), name="FUND")) if payload else Funds()
 
-
-def funds_of(snapshot: bytes | memoryview) -> Funds:
-    """Read the funds from an engine's snapshot. Raises `SnapshotError`."""
-    from seriatim.engine.sections import Sections  # noqa: PLC0415  as in read_funds
-    from seriatim.engine.state.snapshot import MAGIC  # noqa: PLC0415
-
-    sections = Sections(byte_view("snapshot", snapshot), MAGIC)
-    return read_funds(sections.payload(b"FUND")) if b"FUND" in sections else Funds()
+@lru_cache(maxsize=1)  # each query for balances repeats them, and validation is slow
+def _funded_instruments(entries: tuple[tuple[Any, ...], ...]) -> tuple[FundedInstrument, ...]:
+    return tuple(
+        FundedInstrument(instrument(*terms), base, quote, *map(from_millionths, rates))
+        for terms, base, quote, rates in entries
+    )

@@ -4,26 +4,24 @@ and accounts; and the usage of those limits.
     engine.settings().instruments[0].phase
 
 Prices are in ticks, quantities in lots, values in ticks × lots and times in nanoseconds since 1970, as in the commands.
-Settings are read from the relevant sections of a snapshot. Orders are read only if there are risk entries, to count
-their open orders.
 """
 
 import math
 from collections import defaultdict
-from collections.abc import Iterator, Mapping
-from dataclasses import asdict, dataclass, field, replace
+from collections.abc import Mapping
+from dataclasses import dataclass, field
 from fractions import Fraction
+from typing import Any
 
 from seriatim._common.pickles import loads_older_pickles
+from seriatim._core import engine as native
+from seriatim.engine.calendar_commands import DraftCalendarPhase
 from seriatim.engine.calendars import Calendar
 from seriatim.engine.commands import Instrument, SetInstrumentRules, SetLimits
 from seriatim.engine.instrument_table import InstrumentTable
-from seriatim.engine.open_orders import OpenOrders, Owner, open_orders
-from seriatim.engine.sections import Sections
 from seriatim.engine.state.conversion import ratios
-from seriatim.engine.state.credentials import BindingStatus
-from seriatim.engine.state.engine_state import Book, EngineState, RiskEntry, UserStatus
-from seriatim.engine.state.snapshot import MAGIC, calendars, customers, instruments, read_venue, risks, statuses, users
+from seriatim.engine.state.timetable import Timetable
+from seriatim.engine.state.validation import instrument
 from seriatim.engine.values import byte_view
 from seriatim.schemas import AssignedKind, CancelOn, RiskScope, Side, TradingPhase
 
@@ -202,109 +200,70 @@ class Settings:
 def settings_of(snapshot: bytes | memoryview) -> Settings:
     """Read the settings from a snapshot (`Engine.snapshot`, `ReferenceEngine.snapshot`).
 
-    Raises TypeError if the argument is not bytes-like, and `SnapshotError` if it is not an engine snapshot or a section
-    that is read is corrupt. Unlike `Engine.load`, this does not check trades and unfinished tasks.
+    Raises TypeError if the argument is not bytes-like, and `SnapshotError` as `Engine.load` does.
     """
-    sections = Sections(byte_view("snapshot", snapshot), MAGIC)
-    state, _outcome_hash = read_venue(sections.open(b"VENU"))
-    if b"CRED" in sections:
-        state.credentials = customers.parse_credentials(sections.open(b"CRED"))
-    user_sections = [(b"USER", users.read)] if state.logic_version >= 5 else []
-    if state.logic_version >= 7:
-        user_sections += (b"TENA", statuses.read_tenants), (b"STAT", statuses.read_statuses)
-    for name, read in (*user_sections, (b"INST", instruments.read), (b"RISK", risks.read)):
-        section = sections.open(name)
-        read(section, state)
-        section.finish()
-    if b"CALE" in sections:
-        calendars.read(sections.open(b"CALE"), state)
-    totals: dict[Owner, OpenOrders] = {}
-    if state.risks:
-        totals = open_orders(sections.payload(b"QUEU"), sections.payload(b"STOP"), state.risks, state.users)
+    return _settings_from(native.snapshot_settings(byte_view("snapshot", snapshot)))
+
+
+def _settings_from(fields: dict[str, Any]) -> Settings:
+    """Convert the result of the native `Engine::settings`."""
+    calendars = {
+        name: Calendar.of_timetable(name, Timetable(phases=[DraftCalendarPhase(*each) for each in phases], zone=zone))
+        for name, zone, phases in fields["calendars"]
+    }
+    instruments = tuple(_instrument_from(each, calendars) for each in fields["instruments"])
+    retired = dict(fields["retired"])
+    lot_scales = _lot_scales({each.terms.id: each.terms for each in instruments}, retired)
     return Settings(
-        state.now_ns,
-        state.logic_version,
-        state.orders_max,
-        tuple(_with_calendar(_instrument(book), book.calendar, state) for _, book in sorted(state.books.items())),
-        tuple(_owner(state, owner, totals.get(owner, OpenOrders())) for owner in _owners(state, totals)),
-        tuple(
-            AssignedSettings(assignment.user, assignment.kind, assignment.first, assignment.last)
-            for assignment in state.assigned
-        ),
-        tuple(_users(state)),
-        tuple(Calendar.of_timetable(name, timetable) for name, timetable in state.calendars.items()),
-        state.retired,
+        fields["time_ns"],
+        fields["logic_version"],
+        fields["orders_max"],
+        instruments,
+        tuple(_owner_from(each, lot_scales) for each in fields["owners"]),
+        tuple(AssignedSettings(user, AssignedKind(kind), *numbers) for user, kind, *numbers in fields["assigned"]),
+        tuple(UserSettings(**each) for each in fields["users"]),
+        tuple(calendars.values()),
+        retired,
     )
 
 
-def _users(state: EngineState) -> Iterator[UserSettings]:
-    sessions: dict[str, list[int]] = {}
-    for session, owner in sorted(state.users.items()):
-        sessions.setdefault(owner, []).append(session)
-    for name in sorted({*state.statuses, *state.tenants}):
-        status, session_ids = state.statuses.get(name, UserStatus()), tuple(sessions.get(name, ()))
-        if state.credentials.status(name) is BindingStatus.LOCKED:
-            status = replace(status, disabled=True)
-        yield UserSettings(name, **asdict(status), tenant_of=state.tenants.get(name), sessions=session_ids)
+def _instrument_from(fields: dict[str, Any], calendars: Mapping[str, Calendar]) -> InstrumentSettings:
+    calendar, under_halt = fields["calendar"], fields["under_halt"]
+    return InstrumentSettings(
+        instrument(*fields["terms"]),
+        TradingPhase(fields["phase"]),
+        fields["last_price"],
+        SetInstrumentRules(**fields["rules"]),
+        tuple(ScheduledPhase(at_ns, every_ns, TradingPhase(phase)) for at_ns, every_ns, phase in fields["schedule"]),
+        None if under_halt is None else TradingPhase(under_halt),
+        calendar=calendar,
+        zone=calendars[calendar].zone if calendar else "UTC",
+    )
 
 
-def _owners(state: EngineState, totals: dict[Owner, OpenOrders]) -> list[Owner]:
-    """List the owners with a risk entry: accounts appear once per user, or under the operator if unused."""
-    owners = set(totals)
-    for key, risk in state.risks.items():
-        counts = risk.counters.items()
-        owners |= {(*key, user) for user, counters in counts if counters.messages or any(counters.traded.values())}
-    used = {owner[:2] for owner in owners}
-    return sorted(owners | {(*key, "") for key in state.risks if key not in used})
+def _lot_scales(terms: Mapping[int, Instrument], retired: Mapping[int, int | None]) -> dict[int, tuple[int, Fraction]]:
+    """Return the `OwnerSettings.lot_scales` of all successors. `retired` is ascending, and so are amendments."""
+    first_ids: dict[int, int] = {}
+    for number, successor in retired.items():
+        if successor is not None:
+            first_ids[successor] = first_ids.get(number, number)
+    return {number: (first, ratios(terms[number], terms[first])[1]) for number, first in first_ids.items()}
 
 
-def _instrument(book: Book) -> InstrumentSettings:
-    schedule = tuple(ScheduledPhase(entry.time_ns, entry.interval_ns, entry.phase) for entry in book.schedule)
-    return InstrumentSettings(book.terms, book.phase, book.last, book.rules, schedule, book.under_halt)
-
-
-def _with_calendar(settings: InstrumentSettings, name: str, state: EngineState) -> InstrumentSettings:
-    return replace(settings, calendar=name, zone=state.calendars[name].zone) if name else settings
-
-
-def _owner(state: EngineState, owner: Owner, totals: OpenOrders) -> OwnerSettings:
-    (scope, number, user), risk = owner, state.risks[owner[:2]]
-    positions, counters = risk.all_positions(user), risk.counters[user]
-    with_position = {instrument for instrument, position in positions.items() if position}
-    with_orders = {instrument for instrument, _ in totals.lots}
-    holdings = [_holding(positions, totals, instrument_id) for instrument_id in sorted(with_position | with_orders)]
-    books = (state.books[holding.instrument] for holding in holdings)
+def _owner_from(fields: dict[str, Any], lot_scales: Mapping[int, tuple[int, Fraction]]) -> OwnerSettings:
+    scope, holdings = RiskScope(fields["scope"]), tuple(Holding(*each) for each in fields["holdings"])
     return OwnerSettings(
         scope,
-        number,
-        _limits(scope, number, risk),
-        risk.killed,
-        CancelOn(risk.own_cancel_on),
-        totals.orders,
-        counters.messages,
-        counters.window_start_ns,
-        tuple(holdings),
-        user,
-        risk.own_grace_ns,
-        risk.grace_until_ns,
-        {book.terms.id: (book.earlier[0].id, ratios(book.terms, book.earlier[0])[1]) for book in books if book.earlier},
+        fields["id"],
+        SetLimits(scope, fields["id"], **fields["limits"], cancel_on=CancelOn(fields["cancel_on"])),
+        fields["killed"],
+        CancelOn(fields["own_cancel_on"]),
+        fields["open_orders"],
+        fields["messages"],
+        fields["window_start_ns"],
+        holdings,
+        fields["user"],
+        fields["own_grace_ns"],
+        fields["grace_until_ns"],
+        {each.instrument: lot_scales[each.instrument] for each in holdings if each.instrument in lot_scales},
     )
-
-
-def _limits(scope: RiskScope, number: int, risk: RiskEntry) -> SetLimits:
-    return SetLimits(
-        scope,
-        number,
-        order_quantity_max=risk.order_quantity_max,
-        order_value_max=risk.order_value_max,
-        position_max=risk.position_max,
-        rate_interval_ns=risk.rate_interval_ns,
-        messages_max=risk.messages_max,
-        open_orders_max=risk.open_orders_max,
-        cancel_on=CancelOn(risk.cancel_on),
-    )
-
-
-def _holding(positions: dict[int, int], totals: OpenOrders, instrument: int) -> Holding:
-    buys, sells = (totals.lots.get((instrument, side), 0) for side in (Side.BUY, Side.SELL))
-    return Holding(instrument, positions.get(instrument, 0), buys, sells)

@@ -5,28 +5,17 @@ with Replica.load(…) as replica:
 """
 
 import heapq
-from collections.abc import Iterator
+from collections import defaultdict
 from dataclasses import dataclass
+from typing import Any
 
 from seriatim._common.pickles import loads_older_pickles
-from seriatim.engine.funds import Funds, funds_of
-from seriatim.engine.open_orders import LiveOrders, live_orders
-from seriatim.engine.sections import Sections
-from seriatim.engine.settings import Settings, settings_of
-from seriatim.engine.state.snapshot import MAGIC as ENGINE_MAGIC
-from seriatim.engine.state.snapshot import account_names
-from seriatim.engine.state.snapshot.packing import SectionReader, size_of
+from seriatim._core import engine as native
+from seriatim.engine.funds import Funds, read_funds
+from seriatim.engine.open_orders import LiveOrders
+from seriatim.engine.settings import Settings, _settings_from
 from seriatim.schemas import Roles
-from seriatim.sequencer.recovery.snapshot_file import MAGIC
-from seriatim.sequencer.replica import CLUSTER_ID_BYTES, Replica
-
-SESSION, NUMBERS, TAG_AND_POSITION, SINCE = "I16sBIQ??Q", "QQQ", "16sQ", "q"
-"""`struct` formats of the parts of a session's entry in a snapshot: the fixed fields; the last event number and the
-gateway's sequence numbers; the client tag and the digest of positions; the start of its idle time.
-"""
-OUTCOME_BYTES = size_of("QqQQIIBB")
-COPY = "II"
-"""`struct` format of a drop copy subscription: recipient and source."""
+from seriatim.sequencer.replica import Replica
 
 
 @loads_older_pickles
@@ -73,70 +62,33 @@ class VenueSettings:
 
 def venue_settings(replica: Replica) -> VenueSettings:
     """The settings after the last block that the replica has applied."""
-    state = replica.state
-    sections = Sections(memoryview(replica.save(bytes(CLUSTER_ID_BYTES))), MAGIC)
-    sessions = session_settings(sections, state.logic_version)
-    engine = sections.payload(b"ENGN")
+    fields = native.replica_settings(replica.release())
     return VenueSettings(
-        state.seq,
-        state.time_ns,
-        sessions,
-        settings_of(engine),
-        live_orders(engine),
-        funds_of(engine),
-        _account_names(engine),
+        fields["seq"],
+        fields["time_ns"],
+        _sessions_from(fields["sessions"]),
+        _settings_from(fields["engine"]),
+        tuple(LiveOrders(*each) for each in fields["live_orders"]),
+        read_funds(fields["funds"]),
+        tuple(fields["account_names"]),
     )
 
 
-def _account_names(engine: memoryview) -> tuple[tuple[str, bytes, int], ...]:
-    sections = Sections(engine, ENGINE_MAGIC)
-    names = account_names.read(sections.open(b"ACCT")) if b"ACCT" in sections else {}
-    return tuple((*key, number) for key, number in names.items())
+def session_settings(snapshot: bytes | memoryview, logic_version: int) -> tuple[SessionSettings, ...]:  # noqa: ARG001
+    """All sessions in a replica's snapshot, by ascending id. `logic_version` is ignored, because the snapshot states
+    its own. Raises SnapshotError.
+    """
+    return _sessions_from(native.snapshot_sessions(snapshot))
 
 
-def session_settings(snapshot: Sections, logic_version: int) -> tuple[SessionSettings, ...]:
-    """All sessions in a replica's snapshot, by ascending id."""
-    listed = _sessions(snapshot.open(b"SESS"), _copies(snapshot.open(b"COPY")), logic_version)
-    expired = _expired_sessions(snapshot.open(b"EXPI")) if b"EXPI" in snapshot else ()
+def _sessions_from(table: dict[str, Any]) -> tuple[SessionSettings, ...]:
+    sources = defaultdict[int, list[int]](list)
+    for subscriber, source in table["copies"]:
+        sources[subscriber].append(source)
+    listed = (
+        SessionSettings(**each | {"roles": Roles(each["roles"]), "copies_of": tuple(sources.get(each["id"], ()))})
+        for each in table["listed"]
+    )
+    expired_ids = (each for first, last in table["expired"] for each in range(first, last + 1))
+    expired = (SessionSettings(each, "", Roles(0), False, True, ()) for each in expired_ids)
     return tuple(heapq.merge(listed, expired, key=lambda session: session.id))
-
-
-def _expired_sessions(reader: SectionReader) -> Iterator[SessionSettings]:
-    for _ in range(reader.take("I")[0]):
-        first, last = reader.take("II")
-        yield from (SessionSettings(each, "", Roles(0), False, True, ()) for each in range(first, last + 1))
-
-
-def _copies(reader: SectionReader) -> dict[int, list[int]]:
-    """The source sessions of each drop copy session."""
-    copies: dict[int, list[int]] = {}
-    while reader.has_remaining:
-        recipient, source = reader.take(COPY)
-        copies.setdefault(recipient, []).append(source)
-    return copies
-
-
-def _sessions(reader: SectionReader, copies: dict[int, list[int]], logic_version: int) -> Iterator[SessionSettings]:
-    has_numbers, has_tenants = logic_version >= 6, logic_version >= 7
-    reader.take("I")  # the lowest id for new sessions
-    while reader.has_remaining:
-        session_id, user, roles, _logon, _instance, logged_on, has_ended, _next = reader.take(SESSION)
-        last_event, _next_in, _counts_from = reader.take(NUMBERS) if has_numbers else (0, 1, 1)
-        name = _read_name(reader) if has_numbers else ""
-        tenant = _read_name(reader) if has_tenants else ""
-        reader.take(TAG_AND_POSITION + SINCE if has_tenants else SINCE)
-        (outcome_count,) = reader.take("I")
-        reader.take(f"{outcome_count * OUTCOME_BYTES}x")
-        (closed_count,) = reader.take("I")
-        reader.take(f"{closed_count * (size_of('Q') + OUTCOME_BYTES)}x")
-        owner = user.rstrip(b"\0").decode("ascii")
-        copies_of = tuple(copies.get(session_id, ()))
-        yield SessionSettings(
-            session_id, owner, Roles(roles), logged_on, has_ended, copies_of, last_event, name, tenant
-        )
-
-
-def _read_name(reader: SectionReader) -> str:
-    (length,) = reader.take("B")
-    (text,) = reader.take(f"{length}s")
-    return text.decode()

@@ -35,9 +35,8 @@ from seriatim.engine.commands import (
 )
 from seriatim.engine.customers import IssueKey, ListClient, RevokeKey, SetCustomerStatus
 from seriatim.engine.funds_commands import Asset, Deposit, SetFees, SettleWithdrawal, Transfer, Withdraw
-from seriatim.engine.reference.nulls import without_nulls
+from seriatim.engine.reference.nulls import decode_optional, without_nulls
 from seriatim.engine.state.rejection import check
-from seriatim.engine.state.snapshot.packing import decode_optional
 from seriatim.engine.state.timetable import name_of
 from seriatim.engine.state.validation import instrument
 from seriatim.schemas import RejectReason

@@ -1,4 +1,4 @@
-"""SBE null values of command fields."""
+"""SBE null values of command fields. Snapshots use the same one for an optional i64."""
 
 from dataclasses import replace
 
@@ -41,6 +41,16 @@ NULLS: dict[type, dict[str, int]] = {
     SetFees: UINT32_NULLS,
 }
 """The null value of each field that has one, by command."""
+
+
+def encode_optional(value: int | None) -> int:
+    """Encode an optional i64."""
+    return NO_PRICE if value is None else value
+
+
+def decode_optional(value: int) -> int | None:
+    """Decode an optional i64."""
+    return None if value == NO_PRICE else value
 
 
 def without_nulls(command: Command, template: int) -> Command:

@@ -20,6 +20,7 @@ mod protocol;
 mod queue;
 mod recent_trades;
 mod rules;
+pub mod settings;
 pub mod snapshot;
 mod table_usage;
 mod venue;

@@ -12,6 +12,7 @@ mod extensions;
 mod fills;
 mod format;
 mod funds;
+mod funds_entries;
 mod instruments;
 mod orders;
 mod reader;
@@ -23,9 +24,10 @@ mod users;
 mod walk;
 mod writer;
 
+pub use customers::{CredentialEntries, CustomerEntry, read_credentials, read_customers};
 pub use error::{SnapshotError, SnapshotFault};
 pub use format::{FORMAT_VERSION, format_version};
-pub use funds::{WalletBalance, read_balances};
+pub use funds_entries::{FundsEntry, WalletBalance, read_balances, read_funds};
 pub use reader::{Reader, Sections};
 pub use writer::Writer;
 

@@ -1,3 +1,3 @@
-"""Engine state in plain Python, and its snapshot format, without matching logic. `settings` reads snapshots into it,
-and the reference engine keeps its state in it.
+"""The reference engine's state in plain Python, without matching logic. The rest of the product uses only its limits,
+value types and checks of arguments.
 """

@@ -26,6 +26,7 @@ from seriatim.engine import (
     TradingPhase,
 )
 from seriatim.engine.reference import ReferenceEngine
+from seriatim.engine.reference.snapshot.packing import crc32c
 from seriatim.engine.settings import (
     AssignedSettings,
     Holding,
@@ -36,7 +37,6 @@ from seriatim.engine.settings import (
     settings_of,
 )
 from seriatim.engine.state.engine_state import EngineState, RiskEntry
-from seriatim.engine.state.snapshot.packing import crc32c
 from tests.engine.differential import DifferentialChecker, sections_of
 from tests.engine.drawn_sessions import SESSIONS
 from tests.engine.harness import ME, OTHER, SECOND, EngineHarness
@@ -371,9 +371,9 @@ def test_a_corrupt_section_is_named(name: str):
         settings_of(corrupted(populated_snapshot(), name))
 
 
-def test_any_corruption_of_the_sections_read_is_a_snapshot_error():
+def test_any_corruption_is_a_snapshot_error():
     good = populated_snapshot()
-    for offset in range(good.index(b"TASK")):
+    for offset in range(len(good)):
         with pytest.raises(SnapshotError):
             settings_of(good[:offset] + bytes([good[offset] ^ 64]) + good[offset + 1 :])
 
@@ -388,7 +388,9 @@ def test_a_truncated_section_is_a_snapshot_error(name: str):
             settings_of(corrupted(good, name, payload[:length]))
 
 
-def test_orders_are_read_only_if_there_is_a_risk_entry():
+@pytest.mark.parametrize("name", ["QUEU", "STOP", "FILL"])
+def test_a_snapshot_that_no_engine_loads_has_no_settings(name: str):
     without_risk = corrupted(populated_snapshot(), "RISK", b"")
-    for name in ("QUEU", "STOP", "FILL"):
-        assert settings_of(corrupted(without_risk, name)).owners == ()
+    assert settings_of(without_risk).owners == ()
+    with pytest.raises(SnapshotError, match=f'"{name}".* checksum'):
+        settings_of(corrupted(without_risk, name))

@@ -8,7 +8,7 @@ import random
 import pytest
 
 from seriatim.engine import NewOrder, RiskScope, SetKillSwitch, SetPhase, Side, SnapshotError, TradingPhase
-from seriatim.engine.state.snapshot.packing import crc32c
+from seriatim.engine.reference.snapshot.packing import crc32c
 from tests.engine.differential import DifferentialChecker, different_sections, sections_of
 from tests.engine.engines import ENGINES, AnyEngine
 from tests.engine.harness import DAY, ME, OTHER, EngineHarness

@@ -21,6 +21,7 @@ from seriatim.engine import (
     Balance,
     Cancelled,
     CancelReason,
+    Engine,
     EventKind,
     NewOrder,
     PhaseChanged,
@@ -29,7 +30,6 @@ from seriatim.engine import (
     Side,
     TradingPhase,
 )
-from seriatim.engine.funds import funds_of
 from seriatim.engine.reference import ReferenceEngine
 from seriatim.engine.settings import settings_of
 from seriatim.errors import OverrideRefused
@@ -238,7 +238,7 @@ def test_the_funds_journal_covers_deficits_retries_and_an_order_whose_session_ch
     assert CancelReason.INSUFFICIENT_FUNDS in {event.reason for event in events if isinstance(event, Cancelled)}
     assert Administered(163, 1, 1) in events
     (stored,) = HERE.glob("funds-*.snapshot.xz")
-    balances = funds_of(sections_of(lzma.decompress(stored.read_bytes()))["ENGN"]).balances
+    balances = Engine.load(sections_of(lzma.decompress(stored.read_bytes()))["ENGN"]).funds().balances
     assert Balance("", 0, "DAI", Decimal("46.03208"), Decimal("5.95188")) in balances  # bought 4 of 10 at 0.99
 
 

@@ -177,7 +177,13 @@ impl OrderEvents {
         let accounts = replica.engine().trade_accounts(trade_id);
         [(0, bust.first, first_side), (1, bust.second, second_side)].map(|(index, party, side)| {
             let (instrument, account) = (Some(instrument), accounts.map(|accounts| accounts[index]));
-            let ended = OrderColumns { instrument, account, side, leaves: Some(0).into(), ..OrderColumns::unknown(party.session, 0) };
+            let ended = OrderColumns {
+                instrument,
+                account,
+                side,
+                leaves: Some(0).into(),
+                ..OrderColumns::unknown(party.session, 0)
+            };
             let order = OrderColumns { cl_ord_id: party.cl_ord_id, ..self.orders.get(party.order_id).unwrap_or(ended) };
             let trade = Trade { id: trade_id, price, quantity: -quantity, fees, liquidity: Liquidity::NullVal };
             (party.order_id, order, trade)

@@ -8,21 +8,26 @@ of order, duplicated or redundant.
 from collections.abc import Callable
 
 from seriatim.engine.errors import SnapshotError
-from seriatim.engine.reference.snapshot import extensions, funds, orders, tasks, trades
-from seriatim.engine.state.engine_state import EngineState
-from seriatim.engine.state.snapshot import (
-    FORMAT_VERSIONS,
-    MAGIC,
-    VENUE_LAYOUT,
+from seriatim.engine.reference.snapshot import (
     calendars,
     customers,
+    extensions,
+    funds,
     instruments,
-    read_venue,
+    orders,
     risks,
     statuses,
+    tasks,
+    trades,
     users,
 )
-from seriatim.engine.state.snapshot.packing import HEADER, SECTION, SectionReader, crc32c, pack, size_of
+from seriatim.engine.reference.snapshot.packing import HEADER, SECTION, SectionReader, crc32c, pack, size_of
+from seriatim.engine.reference.snapshot.venue import VENUE_LAYOUT, read_venue
+from seriatim.engine.state.engine_state import EngineState
+
+MAGIC = b"SRTMENGN"
+"""First bytes of an engine snapshot."""
+FORMAT_VERSIONS = 1, 2, 3, 4, 5
 
 SectionCodecs = dict[bytes, tuple[Callable[[EngineState], bytes], Callable[[SectionReader, EngineState], None]]]
 SECTIONS: SectionCodecs = {

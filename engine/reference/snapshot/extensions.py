@@ -2,9 +2,9 @@
 
 from collections.abc import Iterator
 
+from seriatim.engine.reference.snapshot import account_names
+from seriatim.engine.reference.snapshot.packing import SectionReader, pack
 from seriatim.engine.state.engine_state import EngineState
-from seriatim.engine.state.snapshot import account_names
-from seriatim.engine.state.snapshot.packing import SectionReader, pack
 
 BUSTED = "QIq"
 

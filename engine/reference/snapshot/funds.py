@@ -8,12 +8,21 @@ from typing import Any
 from seriatim.engine.amounts import EXACT
 from seriatim.engine.funds import EXTERNAL_OWNER, FEES_OWNER, Funds
 from seriatim.engine.reference import funding, wallets
+from seriatim.engine.reference.snapshot.funds_entries import (
+    ASSET,
+    BALANCE,
+    INSTRUMENT,
+    RATES,
+    SOURCE,
+    WITHDRAWAL,
+    entries,
+    parse,
+)
+from seriatim.engine.reference.snapshot.packing import SectionReader, pack, with_presence_flag
 from seriatim.engine.state.engine_state import EngineState
 from seriatim.engine.state.funds import Settlement, Source, Wallet
 from seriatim.engine.state.limits import FEE_RATE_MAX, TRADES_RETAINED, TRANSFERS_RETAINED
 from seriatim.engine.state.rejection import Rejection
-from seriatim.engine.state.snapshot.funds import ASSET, BALANCE, INSTRUMENT, RATES, SOURCE, WITHDRAWAL, entries, parse
-from seriatim.engine.state.snapshot.packing import SectionReader, pack, with_presence_flag
 from seriatim.engine.state.timetable import name_of
 from seriatim.engine.state.validation import is_trader_name, is_user_name, sizes_of
 from seriatim.schemas import RejectReason

@@ -2,26 +2,19 @@
 
 from itertools import groupby
 
+from seriatim.engine.commands import NO_PRICE
 from seriatim.engine.reference.auction import candidates
 from seriatim.engine.reference.matching import queue
+from seriatim.engine.reference.nulls import decode_optional, encode_optional
+from seriatim.engine.reference.snapshot.packing import ATTRIBUTES, GROUP, ORDER, SectionReader, pack
 from seriatim.engine.reference.stops import trigger_priority
 from seriatim.engine.state.engine_state import EngineState
 from seriatim.engine.state.enum_sets import AUCTION_ONLY, RESTING_TIMES_IN_FORCE, STOP_TYPES
 from seriatim.engine.state.limits import ICEBERG_SLICES_MAX, PRICE_MAX, QUANTITY_MAX
 from seriatim.engine.state.order import Order
-from seriatim.engine.state.snapshot.packing import (
-    ATTRIBUTES,
-    GROUP,
-    NONE,
-    ORDER,
-    SectionReader,
-    decode_optional,
-    encode_optional,
-    pack,
-)
 from seriatim.schemas import OrdType, SelfTradePrevention, Side, TimeInForce, TradingPhase
 
-NO_ATTRIBUTES = pack(ATTRIBUTES, TimeInForce.GOOD_TILL_CANCEL, 0, SelfTradePrevention.NONE, 0, NONE, NONE)
+NO_ATTRIBUTES = pack(ATTRIBUTES, TimeInForce.GOOD_TILL_CANCEL, 0, SelfTradePrevention.NONE, 0, NO_PRICE, NO_PRICE)
 
 
 def groups(state: EngineState) -> list[tuple[int, Side]]:

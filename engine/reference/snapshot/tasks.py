@@ -13,9 +13,9 @@ from seriatim.engine.reference.cancelling import (
 )
 from seriatim.engine.reference.life_cycle import ClearBookTask
 from seriatim.engine.reference.phases import InstrumentTask, SetHaltTask, SetPhaseTask
+from seriatim.engine.reference.snapshot.packing import SectionReader, pack, with_presence_flag
 from seriatim.engine.reference.stops import StopCascadeTask
 from seriatim.engine.state.engine_state import EngineState
-from seriatim.engine.state.snapshot.packing import SectionReader, pack, with_presence_flag
 from seriatim.engine.state.task import Task
 from seriatim.schemas import CancelReason, OptionalSide, TimeInForce, TradingPhase
 

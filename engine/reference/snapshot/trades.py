@@ -3,9 +3,9 @@
 from collections.abc import Iterator
 from itertools import islice
 
+from seriatim.engine.reference.snapshot.packing import SectionReader, pack
 from seriatim.engine.state.engine_state import EngineState, Trade
 from seriatim.engine.state.limits import PRICE_MAX, PRICE_OFFSET_MAX, QUANTITY_MAX, TRADES_RETAINED
-from seriatim.engine.state.snapshot.packing import SectionReader, pack
 from seriatim.schemas import Side, TradeKind
 
 # `struct` layouts.

@@ -74,11 +74,7 @@ impl<'a> Sections<'a> {
         }
         let cursor = self.cursor + SECTION_HEADER_BYTES;
         let end = cursor + payload.len();
-        let mut reader = Reader { bytes: self.bytes, cursor, end, field_offset: cursor, section: name };
-        let value = read(&mut reader)?;
-        if reader.cursor != end {
-            return error(reader.cursor, SnapshotFault::Length);
-        }
+        let value = Reader { bytes: self.bytes, cursor, end, field_offset: cursor, section: name }.read_all(read)?;
         self.cursor = end;
         Ok(value)
     }
@@ -107,9 +103,19 @@ pub struct Reader<'a> {
 }
 
 impl<'a> Reader<'a> {
-    /// Reads the payload of a section that stands alone.
-    pub(super) fn new(bytes: &'a [u8], section: [u8; 4]) -> Self {
-        Self { bytes, cursor: 0, end: bytes.len(), field_offset: 0, section }
+    /// Reads the payload of a section that stands alone with `read`, which must consume all of it.
+    pub(super) fn read_payload<T>(
+        bytes: &'a [u8],
+        section: [u8; 4],
+        read: impl FnOnce(&mut Self) -> Result<T, SnapshotError>,
+    ) -> Result<T, SnapshotError> {
+        Self { bytes, cursor: 0, end: bytes.len(), field_offset: 0, section }.read_all(read)
+    }
+
+    fn read_all<T>(mut self, read: impl FnOnce(&mut Self) -> Result<T, SnapshotError>) -> Result<T, SnapshotError> {
+        let value = read(&mut self)?;
+        let trailing = SnapshotError { section: self.section, offset: self.cursor, fault: SnapshotFault::Length };
+        if self.is_empty() { Ok(value) } else { Err(trailing) }
     }
 
     /// Unless `is_valid`, fails with `message` at the offset of the last field read.

@@ -1,7 +1,8 @@
 //! The snapshot section of the funds' records that only an engine needs: the results of recent transfers, the
 //! settlements that can be reversed, and the orders that kept their wallets when their session changed owner.
 
-use super::funds::{UncountedHolds, load_rates, save_rates};
+use super::funds::{UncountedHolds, save_rates};
+use super::funds_entries::load_rates;
 use super::{Reader, SnapshotError, Writer};
 use crate::book::ladder::book_of;
 use crate::collections::NONE;

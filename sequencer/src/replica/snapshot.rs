@@ -175,6 +175,14 @@ impl Replica {
     }
 }
 
+/// Returns the id of the cluster to which a snapshot belongs.
+pub fn cluster_of(bytes: &[u8]) -> Result<ClusterId, SnapshotError> {
+    Sections::open(bytes, MAGIC)?.read(POSITION, |reader| {
+        let cluster = reader.name()?;
+        reader.rest().map(|_| cluster)
+    })
+}
+
 /// Returns true if the engine has the right owner for every session, and knows no session that never existed.
 fn owners_agree(engine: &Engine, sessions: &Sessions) -> bool {
     let mut owned = engine.owned_sessions();

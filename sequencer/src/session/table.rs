@@ -218,7 +218,7 @@ impl Sessions {
     }
 
     /// Iterates over the ids of expired sessions as inclusive ranges, ascending.
-    pub(crate) fn expired_ids(&self) -> impl Iterator<Item = (u32, u32)> {
+    pub fn expired_ids(&self) -> impl Iterator<Item = (u32, u32)> {
         self.by_id.removed()
     }
 

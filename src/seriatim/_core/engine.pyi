@@ -1,8 +1,10 @@
 from collections.abc import Mapping, Sequence
-from typing import Any, Self, final
+from typing import Any, Self, TypeAlias, final
 
 from numpy.typing import NDArray
 from typing_extensions import Buffer
+
+from seriatim._core.replica import Replica
 
 __all__ = [
     "COST_SCALE",
@@ -14,12 +16,23 @@ __all__ = [
     "apply_to_order_states",
     "downgrade_events",
     "encode_command",
+    "engine_snapshot",
     "measure_clock",
+    "read_credentials",
+    "read_customers",
+    "read_funds",
+    "replica_sessions",
+    "replica_settings",
+    "snapshot_order_totals",
+    "snapshot_sessions",
+    "snapshot_settings",
     "trade_sides",
 ]
 
 COST_SCALE: int
 LOGIC_VERSION: int
+
+_Key: TypeAlias = tuple[bytes, bool, int, int]
 
 @final
 class Slots:
@@ -101,6 +114,39 @@ def add_trade(basis: tuple[int, int, int], side: int, quantity: int, price: int)
 
 def trade_sides(events: NDArray[Any]) -> tuple[bytearray, bytearray]:
     """The `EVENT` rows and the int64 lots of `seriatim.engine.position.trade_sides`."""
+
+def snapshot_settings(snapshot: Buffer) -> dict[str, Any]:
+    """The plain values of the `Settings` in an engine's snapshot. Raises `SnapshotError`."""
+
+def snapshot_order_totals(snapshot: Buffer) -> list[tuple[int, int, int, int, int, int]]:
+    """The fields of each `LiveOrders` in an engine's snapshot, sorted. Raises `SnapshotError`."""
+
+def replica_settings(replica: Replica) -> dict[str, Any]:
+    """The plain values of a `VenueSettings`, with the funds as a `FUND` payload."""
+
+def replica_sessions(replica: Replica) -> dict[str, Any]:
+    """The `listed` sessions, the ranges of `expired` ids, and the subscriber and source of the drop `copies`."""
+
+def snapshot_sessions(snapshot: Buffer) -> dict[str, Any]:
+    """The `replica_sessions` of a replica's snapshot. Raises `SnapshotError`."""
+
+def engine_snapshot(replica: Replica) -> bytes:
+    """The snapshot of a replica's engine."""
+
+def read_funds(payload: Buffer) -> dict[str, list[Any]]:
+    """The entries of a `FUND` payload, under the names of the fields of `Funds`. Raises `SnapshotError`."""
+
+def read_customers(
+    payload: Buffer,
+) -> tuple[int, list[tuple[str, int, list[_Key], list[bytes]]]]:
+    """The revision of a `CUST` payload, and each customer's name, status, keys and revoked hashes. A key is its hash,
+    read-only flag, requests per second and orders per second. Raises `SnapshotError`.
+    """
+
+def read_credentials(payload: Buffer) -> tuple[list[tuple[str, int, bytes, bytes]], list[tuple[str, str, int]]]:
+    """From a `CRED` payload, each owner with the fields of its `Binding`, and each alias with its owner and gateway.
+    Raises `SnapshotError`.
+    """
 
 def downgrade_events(events: NDArray[Any], schema_version: int) -> None:
     """Adapt `EVENT` rows to a peer of this schema version, in place."""

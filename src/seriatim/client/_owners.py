@@ -8,13 +8,13 @@ from collections.abc import Callable
 from typing import Any, NamedTuple
 
 from seriatim._common.virtual import require_real_time
+from seriatim._core.engine import read_credentials, read_customers
 from seriatim._transport.recorder_query import UNSIGNED, Form, RecorderQuery
 from seriatim.config import ClientConfig
 from seriatim.engine import Customer, Funds
+from seriatim.engine.customers import CustomerStatus, IssueKey
 from seriatim.engine.funds import read_funds
-from seriatim.engine.state.credentials import BindingStatus, Credentials
-from seriatim.engine.state.snapshot.customers import parse_credentials, parse_customers
-from seriatim.engine.state.snapshot.packing import SectionReader
+from seriatim.engine.state.credentials import Binding, BindingStatus, Credentials
 from seriatim.engine.values import owner_name
 from seriatim.schemas import OwnersRequest, OwnersSubject
 
@@ -51,15 +51,15 @@ def query_customers(
 ) -> CustomerList:
     """Return one customer, all of them, or if possible only those that have changed `after` a position."""
     (generation, is_whole), rest = _query(config, OwnersSubject.CUSTOMERS, CUSTOMERS_HEAD, name, after, **options)
-    revision, customers = parse_customers(SectionReader(rest, name="CUST"))
-    return CustomerList((generation, revision), is_whole, customers)
+    revision, customers = read_customers(rest)
+    return CustomerList((generation, revision), is_whole, [_customer(*each) for each in customers])
 
 
 def query_credentials(config: ClientConfig, **options: Any) -> tuple[int, Credentials | None]:
     """Return the generation, and the aliases and bindings unless the log's logic version has none."""
     (generation, logic_version), rest = _query(config, OwnersSubject.CREDENTIALS, CREDENTIALS_HEAD, **options)
     has_credentials = logic_version >= CUSTOMERS_LOGIC_VERSION
-    return generation, parse_credentials(SectionReader(rest, name="CRED")) if has_credentials else None
+    return generation, _credentials(rest) if has_credentials else None
 
 
 def query_owner(config: ClientConfig, name: str, **options: Any) -> OwnerFunds:
@@ -67,6 +67,22 @@ def query_owner(config: ClientConfig, name: str, **options: Any) -> OwnerFunds:
     (owner, is_known, binding), rest = _query(config, OwnersSubject.FUNDS, FUNDS_HEAD, name, **options)
     status = BindingStatus(binding) if binding else None
     return OwnerFunds(owner.rstrip(b"\0").decode(), is_known, status, read_funds(rest))
+
+
+def _customer(name: str, status: int, keys: list[tuple[bytes, bool, int, int]], revoked: list[bytes]) -> Customer:
+    issued = (
+        IssueKey(name, digest.hex(), read_only=read_only, requests_per_second=requests, orders_per_second=orders)
+        for digest, read_only, requests, orders in keys
+    )
+    return Customer(name, CustomerStatus(status), tuple(issued), tuple(digest.hex() for digest in revoked))
+
+
+def _credentials(payload: memoryview) -> Credentials:
+    bindings, aliases = read_credentials(payload)
+    return Credentials(
+        {owner: Binding(BindingStatus(status), secret, listed) for owner, status, secret, listed in bindings},
+        {(alias, owner): gateway for alias, owner, gateway in aliases},
+    )
 
 
 def _query(

@@ -21,7 +21,7 @@ from seriatim.engine import (
     tenant_owner,
 )
 from seriatim.engine.amounts import rate_text
-from seriatim.engine.funds import funds_of, read_funds
+from seriatim.engine.funds import read_funds
 from seriatim.venue.values import Rate
 from tests.engine.differential import sections_of
 from tests.engine.funds.funded_harness import MARKET
@@ -79,7 +79,7 @@ def test_a_programs_default_rounding_makes_no_negative_zero(monkeypatch):
 def test_funds_are_read_from_a_snapshot_and_pickle_and_a_truncated_payload_is_refused(market):
     market.accept(SetFees(0, 0, owner="ann"), Withdraw("chain", 1, "ann", "USD", 1))
     funds, snapshot = market.engine.funds(), market.engine.snapshot()
-    assert pickle.loads(pickle.dumps(funds)) == funds_of(snapshot) == funds
+    assert pickle.loads(pickle.dumps(funds)) == market.engine.load(snapshot).funds() == funds
     payload = sections_of(snapshot)["FUND"]
     for length in range(1, len(payload), 7):
         with pytest.raises(SnapshotError, match="FUND"):

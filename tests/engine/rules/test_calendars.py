@@ -32,9 +32,9 @@ from seriatim.engine.bodies import command_body
 from seriatim.engine.calendars import HOLIDAY
 from seriatim.engine.errors import FieldOutOfRangeError, SnapshotError
 from seriatim.engine.reference import ReferenceEngine
+from seriatim.engine.reference.snapshot.packing import crc32c
 from seriatim.engine.settings import settings_of
 from seriatim.engine.state.limits import CALENDAR_ENTRIES_MAX, CALENDARS_MAX, SCHEDULE_MAX
-from seriatim.engine.state.snapshot.packing import crc32c
 from tests.engine.harness import DAY, GTC, SECOND, EngineHarness
 
 CLOSED, OPEN, AUCTION = TradingPhase.CLOSED, TradingPhase.CONTINUOUS, TradingPhase.OPENING_AUCTION

@@ -1,18 +1,21 @@
-"""`venue_settings` skips the parts of a snapshot's session state that are not settings."""
+"""The settings of sessions, from a replica and from its snapshot."""
 
 from collections.abc import Iterator
 
 import pytest
 
-from seriatim.engine.state.snapshot.packing import crc32c, pack
+from seriatim.engine import LOGIC_VERSION, SnapshotError
+from seriatim.engine.reference.snapshot.packing import crc32c, pack
 from seriatim.schemas import OutcomeKind, Roles
 from seriatim.sequencer.replica import Replica
-from seriatim.sequencer.settings import NUMBERS, OUTCOME_BYTES, SESSION, SINCE, SessionSettings, venue_settings
+from seriatim.sequencer.settings import SessionSettings, session_settings, venue_settings
 from seriatim.tools.commands.journal.state import replayed_journal
 from tests.engine.differential import sections_of
 from tests.tools.written_journal import Written
 
-CLUSTER, NO_REASON = bytes(16), 255
+CLUSTER, NO_REASON = bytes(range(16)), 255
+SESSION, NUMBERS, SINCE = "I16sBIQ??Q", "QQQ", "q"
+"""`struct` formats of the parts of a session's entry in a snapshot."""
 OUTCOME = pack("QqQQIIBB", 1, 1, 0, 0, 0, 0, OutcomeKind.NOT_EXECUTED, NO_REASON)
 """The outcome of a closed command number."""
 
@@ -49,7 +52,6 @@ def session(
 
 
 def test_reading_sessions_skips_their_outcomes_and_closed_numbers(saved: bytes):
-    assert len(OUTCOME) == OUTCOME_BYTES
     sessions = (
         session(3, b"", 1, "on", kept=2, closed=3),
         session(5, b"", 255, "off", kept=1, name="Zürich".encode()),
@@ -63,3 +65,6 @@ def test_reading_sessions_skips_their_outcomes_and_closed_numbers(saved: bytes):
             SessionSettings(8, "", Roles(0), logged_on=False, over=True, copies_of=()),
             SessionSettings(9, "", Roles.TRADE, logged_on=False, over=False, copies_of=(), last_event=9),
         )
+        assert session_settings(forged, replica.state.logic_version) == venue_settings(replica).sessions
+    with pytest.raises(SnapshotError, match="truncated"):
+        session_settings(forged[:-1], LOGIC_VERSION)

@@ -3,8 +3,11 @@
 pub mod class;
 mod event_objects;
 mod executor;
+mod fields;
 pub mod order_state;
+mod payloads;
 mod position;
+mod settings;
 
 use pyo3::prelude::*;
 
@@ -25,7 +28,14 @@ pub mod engine {
     #[pymodule_export]
     use super::event_objects::EventDecoder;
     #[pymodule_export]
+    use super::payloads::{read_credentials, read_customers, read_funds};
+    #[pymodule_export]
     use super::position::{add_trade, trade_sides};
+    #[pymodule_export]
+    use super::settings::{
+        engine_snapshot, replica_sessions, replica_settings, snapshot_order_totals, snapshot_sessions,
+        snapshot_settings,
+    };
     #[pymodule_export]
     use crate::python::slots::Slots;
 

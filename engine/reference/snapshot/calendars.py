@@ -1,9 +1,9 @@
 """The `CALE` section: calendars, their instruments and the draft. It is omitted if there are none."""
 
 from seriatim.engine.calendar_commands import DraftCalendarOffset, DraftCalendarPhase
+from seriatim.engine.reference.snapshot.packing import SectionReader, pack
 from seriatim.engine.state.engine_state import EngineState
 from seriatim.engine.state.limits import CALENDARS_MAX
-from seriatim.engine.state.snapshot.packing import SectionReader, pack
 from seriatim.engine.state.timetable import Timetable, is_valid_name, name_of
 
 NAMES, OFFSET, PHASE, ASSIGNMENT = "16s48s", "Ii", "IBIB", "I16sq"

@@ -2,8 +2,8 @@
 
 from itertools import pairwise
 
+from seriatim.engine.reference.snapshot.packing import SectionReader, pack
 from seriatim.engine.state.engine_state import Assignment, EngineState
-from seriatim.engine.state.snapshot.packing import SectionReader, pack
 from seriatim.schemas import AssignedKind
 
 # `struct` layouts.

@@ -1,10 +1,10 @@
 """The `CUST` and `CRED` sections: customers with their keys, and the aliases and secrets of other owners."""
 
 from seriatim.engine.customers import Customer, CustomerStatus, IssueKey
+from seriatim.engine.reference.snapshot.packing import SectionReader, pack
 from seriatim.engine.state.credentials import Binding, BindingStatus, Credentials
 from seriatim.engine.state.engine_state import EngineState
 from seriatim.engine.state.limits import ASSIGNED_ID_MAX, CUSTOMER_KEYS_MAX
-from seriatim.engine.state.snapshot.packing import SectionReader, pack
 from seriatim.engine.state.timetable import name_of
 from seriatim.engine.state.validation import is_alias, is_customer_name, is_trader_name, is_valid_key
 

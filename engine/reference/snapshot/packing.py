@@ -10,8 +10,6 @@ HEADER = "8sIIQ"
 """Snapshot header: magic, format version, a reserved zero, and total length."""
 SECTION = "4sIQ"
 """Section header: name, CRC-32C and payload length."""
-NONE = -(2**63)
-"""Null value of an optional i64 ("i64?" in docs/internals/snapshot-format.md)."""
 
 GROUP = "IBI"
 """Header of the live orders of one instrument and side."""
@@ -31,16 +29,6 @@ def pack(layout: str, *values: Any) -> bytes:
 def size_of(layout: str) -> int:
     """Return the size of a layout in bytes."""
     return struct.calcsize("<" + layout)
-
-
-def encode_optional(value: int | None) -> int:
-    """Encode an optional i64."""
-    return NONE if value is None else value
-
-
-def decode_optional(value: int) -> int | None:
-    """Decode an optional i64."""
-    return None if value == NONE else value
 
 
 def with_presence_flag(value: int | None) -> tuple[bool, int]:

@@ -2,15 +2,14 @@
 
 from collections.abc import Iterator
 from decimal import Decimal
-from functools import lru_cache
 from typing import Any
 
 from seriatim.engine.amounts import from_millionths, from_units
 from seriatim.engine.commands import FundedInstrument
 from seriatim.engine.funds import Balance, Funds, TransferSource
 from seriatim.engine.funds_commands import Asset, SetFees, Withdraw
-from seriatim.engine.state.snapshot.instruments import TERMS
-from seriatim.engine.state.snapshot.packing import SectionReader
+from seriatim.engine.reference.snapshot.instruments import TERMS
+from seriatim.engine.reference.snapshot.packing import SectionReader
 from seriatim.engine.state.timetable import name_of
 from seriatim.engine.state.validation import instrument
 
@@ -30,7 +29,6 @@ def entries(reader: SectionReader, layout: str) -> Iterator[tuple[Any, ...]]:
         yield reader.take(layout)
 
 
-@lru_cache(maxsize=1)  # each query for balances repeats them, and validation is slow
 def _instruments(rows: tuple[tuple[Any, ...], ...]) -> tuple[FundedInstrument, ...]:
     return tuple(
         FundedInstrument(instrument(*terms), name_of(base), name_of(quote), *map(from_millionths, (maker, taker, cap)))

@@ -1,7 +1,7 @@
 """The `ACCT` section: the numbers of named accounts."""
 
 from seriatim.engine.accounts import candidates
-from seriatim.engine.state.snapshot.packing import SectionReader, pack
+from seriatim.engine.reference.snapshot.packing import SectionReader, pack
 from seriatim.engine.state.timetable import name_of
 
 ENTRY = "I16s32s"

@@ -2,9 +2,9 @@
 
 from dataclasses import astuple
 
+from seriatim.engine.reference.snapshot.packing import SectionReader, pack
+from seriatim.engine.reference.snapshot.users import NAME, read_name
 from seriatim.engine.state.engine_state import EngineState, UserStatus
-from seriatim.engine.state.snapshot.packing import SectionReader, pack
-from seriatim.engine.state.snapshot.users import NAME, read_name
 from seriatim.engine.state.validation import OPERATOR, is_user_name
 
 FLAGS = "????"

@@ -1,16 +1,11 @@
 """The `RISK` section: limits, kill switches and positions of sessions and accounts."""
 
 from seriatim.engine.commands import ConfigureSession, SetLimits
+from seriatim.engine.reference.nulls import decode_optional, encode_optional
+from seriatim.engine.reference.snapshot.packing import SectionReader, pack, with_presence_flag
+from seriatim.engine.reference.snapshot.users import NAME, read_name
 from seriatim.engine.state.engine_state import EngineState, RiskCounters, RiskEntry
 from seriatim.engine.state.limits import RISK_ENTRIES_MAX, TRADED_POSITION_MAX
-from seriatim.engine.state.snapshot.packing import (
-    SectionReader,
-    decode_optional,
-    encode_optional,
-    pack,
-    with_presence_flag,
-)
-from seriatim.engine.state.snapshot.users import NAME, read_name
 from seriatim.engine.state.validation import OPERATOR, is_valid_limits, is_valid_session_config
 from seriatim.schemas import CancelOn, RiskScope
 

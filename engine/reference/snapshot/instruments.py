@@ -1,15 +1,10 @@
 """The `INST` section: terms, rules, phase, last price and schedule of each instrument, and the retired ids."""
 
 from seriatim.engine.commands import SetInstrumentRules
+from seriatim.engine.reference.nulls import decode_optional, encode_optional
+from seriatim.engine.reference.snapshot.packing import SectionReader, pack, with_presence_flag
 from seriatim.engine.state.engine_state import Book, EngineState, ScheduleEntry
 from seriatim.engine.state.limits import PRICE_MAX, SCHEDULE_INTERVAL_MIN_NS, SCHEDULE_MAX
-from seriatim.engine.state.snapshot.packing import (
-    SectionReader,
-    decode_optional,
-    encode_optional,
-    pack,
-    with_presence_flag,
-)
 from seriatim.engine.state.validation import (
     instrument,
     is_valid_amendment,

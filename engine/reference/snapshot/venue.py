@@ -1,15 +1,9 @@
-"""The snapshot sections that hold settings (docs/internals/snapshot-format.md), one module each.
+"""The `VENU` section: logic version, capacity, time, outcome hash and the last ids."""
 
-The reference engine adds the sections for orders, trades and unfinished tasks.
-"""
-
+from seriatim.engine.reference.snapshot.packing import SectionReader
 from seriatim.engine.state.engine_state import EngineState
 from seriatim.engine.state.limits import ASSIGNED_ID_MAX, ORDERS_MAX, TRADES_RETAINED
-from seriatim.engine.state.snapshot.packing import SectionReader
 
-MAGIC = b"SRTMENGN"
-"""First bytes of an engine snapshot."""
-FORMAT_VERSIONS = 1, 2, 3, 4, 5
 LOGIC_VERSIONS = 1, 2, 3, 4, 5, 6, 7, 8, 9
 VENUE_LAYOUT = "IIqQQQ"
 
