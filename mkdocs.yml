@@ -136,6 +136,7 @@ nav:
       - internals/contributing.md
       - internals/extending.md
       - internals/dependencies.md
+      - internals/aeron.md
       - internals/follower.md
       - internals/cluster-settings.md
       - internals/journal-format.md
