@@ -28,6 +28,8 @@ class CustomerVenue(Up):
         (folder := parent / "venue").mkdir()
         super().__init__(folder, *[f"--nodes={nodes}"] * (nodes > 1))
         self._key_file, self._numbers = folder / "operator.key" if has_keys else None, count(1)
+        self.http_port = self.ports["http"]
+        """Where `request` goes."""
         if venue_file:
             (folder / "venue.toml").write_text(venue_file)
         elif has_keys:
@@ -70,7 +72,7 @@ class CustomerVenue(Up):
 
     def request(self, key: str, path: str = "/balances", body: Any = None, **headers: str) -> Response:
         headers["Authorization"] = f"Bearer {key}"
-        return HttpClient(self.ports["http"]).request("POST" if body else "GET", path, body, who="", headers=headers)
+        return HttpClient(self.http_port).request("POST" if body else "GET", path, body, who="", headers=headers)
 
 
 def logs_on(venue: CustomerVenue, kind: str, name: str, file: Path) -> bool:

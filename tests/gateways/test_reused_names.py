@@ -199,7 +199,7 @@ def test_an_http_gateway_that_outlives_a_restore_gives_each_key_its_own_funds(tm
         CustomerVenue(tmp_path, has_keys=False) as venue,
         GatewayProcess(venue.aeron_dir, "--config", str(file), protocol="http") as gateway,
     ):
-        venue.ports["http"] = gateway.port
+        venue.http_port = gateway.port
         venue.operate(venue.deposit("key:ann", 50), venue.deposit("key:jones"))
         venue.back_up()
         for secrets in {}, {"jones": "new"}:

@@ -23,6 +23,5 @@ def driver_folders(pid: int) -> list[str]:
 
 def subcommands(pid: int) -> dict[str, int]:
     """PIDs of a process's children, by `seriatim` subcommand."""
-    pids = Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
-    command_lines = {child: Path(f"/proc/{child}/cmdline").read_text().split("\0") for child in pids}
-    return {line[line.index("seriatim") + 1]: int(child) for child, line in command_lines.items() if "seriatim" in line}
+    command_lines = {child: Path(f"/proc/{child}/cmdline").read_text().split("\0") for child in children(pid)}
+    return {line[line.index("seriatim") + 1]: child for child, line in command_lines.items() if "seriatim" in line}
