@@ -3,7 +3,6 @@
 import json
 import sys
 from collections.abc import Iterator
-from contextlib import closing, contextmanager
 from decimal import Decimal
 from itertools import count
 from pathlib import Path
@@ -16,9 +15,9 @@ from seriatim import Client, ClientConfig
 from seriatim.engine import Asset, Command, Deposit, EventArray, Withdraw
 from seriatim.errors import CommandRejected
 from seriatim.schemas import RejectReason
-from seriatim.venue.supervisor.venue import SupervisedVenue
 from tests.command_line import output_of
 from tests.root.page_reader import PYTHON_FILE, blocks, pages
+from tests.venue import Venue
 from tests.waiting import TIMEOUT_S
 
 pytestmark = pytest.mark.system
@@ -37,33 +36,26 @@ def guide(monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
     return names
 
 
-@contextmanager
-def running(folder: Path) -> Iterator[SupervisedVenue]:
-    with closing(SupervisedVenue(folder)) as venue:
-        venue.add_driver()
-        venue.add_node()
-        venue.add_recorders()
-        venue.start()
-        venue.administer(Asset("USD", 2))
-        yield venue
+def running(folder: Path) -> Venue:
+    return Venue(folder, recorder=(), separate_driver=True, listing=[Asset("USD", 2)])
 
 
-def client_of(venue: SupervisedVenue) -> Client:
+def client_of(venue: Venue) -> Client:
     return Client(ClientConfig(aeron_dir=venue.aeron_dir, timeout_s=TIMEOUT_S))
 
 
-def funds(venue: SupervisedVenue, line: str) -> Any:
+def funds(venue: Venue, line: str) -> Any:
     return json.loads(output_of("admin", "funds", *line.split(), "--json", "--aeron-dir", venue.aeron_dir))
 
 
-def available(venue: SupervisedVenue) -> Decimal:
+def available(venue: Venue) -> Decimal:
     return sum((Decimal(row["available"]) for row in funds(venue, "show")["balances"]), Decimal(0))
 
 
 class CrashingCaller:
     """Sends each command in a new session. When `countdown` reaches 0, its node and its caller crash."""
 
-    def __init__(self, venue: SupervisedVenue, countdown: Iterator[int]) -> None:
+    def __init__(self, venue: Venue, countdown: Iterator[int]) -> None:
         self._venue, self._countdown = venue, countdown
 
     def call(self, command: Command) -> EventArray:
