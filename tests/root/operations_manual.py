@@ -47,7 +47,7 @@ STEP = re.compile(r"^\d+\. ", re.MULTILINE)
 
 def shell_lines(text: str) -> Iterator[str]:
     """The commands of a shell block, without comments and line breaks."""
-    lines = (" ".join(line.partition(" #")[0].split()) for line in text.replace("\\\n", " ").splitlines())
+    lines = (" ".join(f" {line}".partition(" #")[0].split()) for line in text.replace("\\\n", " ").splitlines())
     return filter(None, lines)
 
 
