@@ -20,6 +20,7 @@ mod identities;
 pub mod import;
 mod listings;
 pub mod log_writer;
+pub mod merkle;
 mod names;
 pub mod omission;
 mod order_columns;
