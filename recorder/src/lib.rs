@@ -19,6 +19,8 @@ mod order_table;
 pub mod owners;
 pub mod pieces;
 mod position_encoding;
+pub mod replies;
+pub mod service_commands;
 mod session;
 pub mod session_index;
 pub mod span;

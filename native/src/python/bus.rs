@@ -4,22 +4,19 @@ use super::buffer::{Buffer, slice_bytes};
 use super::error::exception;
 use super::replica::ReplicaHandle;
 use engine::UserName;
-use engine::event::RejectReason;
-use engine::logic::LOGIC_VERSION;
 use engine::rows::EventRow;
 use messages::origin_codec;
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyList, PyString, PyTuple, PyType};
-use recorder::attribution::{session_owners, user_of_label};
+use recorder::attribution::session_owners;
 use recorder::excerpt::{Excerpt, is_service_of};
+use recorder::{replies, service_commands};
 use sequencer::client::reply::Reply;
 use sequencer::event_log::selection::Selection;
 use sequencer::event_log::session_commands::{BusCommand, bus_commands};
 use sequencer::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader, aligned};
-use sequencer::log::origin::Origin;
 use sequencer::log::publish::{InvalidMessage, Publish, RESEND_REASONS, check_topic};
-use sequencer::log::service_record::ServiceRecord;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub fn invalid_message(error: InvalidMessage) -> PyErr {
@@ -152,14 +149,8 @@ pub mod bus {
 
     #[pyfunction]
     fn own_commands(rows: Buffer<'_, EventRow>, commands: &[u8], session: u32) -> Vec<(u64, i64, bool, Option<bool>)> {
-        let own = bus_commands(commands, &rows).filter(|command| command.sender == session);
-        let described = own.map(|command| {
-            let probe = Publish::read(command.body).filter(Publish::is_probe);
-            let (is_trigger, is_denied) = match probe.map(|probe| ServiceRecord::read(probe.payload)) {
-                None => (true, Some(command.message_reject() == Some(RejectReason::OutputNotAllowed))),
-                Some(Some(ServiceRecord::Settled(settled))) => (false, (!settled.hands_over).then_some(false)),
-                Some(record) => (!matches!(record, Some(ServiceRecord::State { .. })), None),
-            };
+        let described = service_commands::own_commands(commands, &rows, session).map(|command| {
+            let service_commands::Effect { is_trigger, is_denied } = service_commands::effect_of(&command);
             (command.row.seq, command.row.time_ns, is_trigger, is_denied)
         });
         described.collect()
@@ -219,24 +210,14 @@ pub mod bus {
 
     #[pyfunction]
     fn first_replies(
-        mut requests: BTreeSet<(u64, u32)>,
+        requests: BTreeSet<(u64, u32)>,
         topics: Option<BTreeMap<u64, String>>,
         rows: Buffer<'_, EventRow>,
         commands: &[u8],
         attribution: &[u8],
     ) -> PyResult<BTreeMap<(u64, u32), Vec<u8>>> {
-        let (owners, mut frames) = (session_owners(attribution).ok_or_else(missing_sender)?, BTreeMap::new());
-        for command @ BusCommand { row, sender, body, .. } in bus_commands(commands, &rows) {
-            let Some(Publish { topic, reply_to, recipient, .. }) = command.acknowledged_message() else { continue };
-            let fits = topics.as_ref().is_none_or(|topics| topics.get(&reply_to).is_some_and(|own| own == topic));
-            if (1..row.seq).contains(&reply_to) && fits && requests.remove(&(reply_to, recipient)) {
-                let user = user_of_label(owners.get(&sender).ok_or_else(missing_sender)?.0);
-                let (seq, time_ns, needs_same_topic) = (row.seq, row.time_ns, topics.is_some());
-                let reply = Reply { seq, time_ns, reply_to, recipient, sender, user, needs_same_topic, body };
-                frames.insert((reply_to, recipient), padded(&reply));
-            }
-        }
-        Ok(frames)
+        let found = replies::first_replies(requests, topics.as_ref(), (&rows, commands, attribution));
+        Ok(found.ok_or_else(missing_sender)?.iter().map(|it| ((it.reply_to, it.recipient), padded(it))).collect())
     }
 
     #[pyfunction]
@@ -256,9 +237,8 @@ pub mod bus {
 
     #[pyfunction]
     fn message_rejects(rows: Buffer<'_, EventRow>, commands: &[u8], session: u32) -> Vec<u8> {
-        let own = bus_commands(commands, &rows).filter(|command| command.sender == session);
-        let is_output = |command: &BusCommand| !Publish::read(command.body).is_some_and(|it| it.is_probe());
-        own.filter(|it| it.message_reject().is_some() && is_output(it)).map(|command| command.row.reason).collect()
+        let own = service_commands::own_commands(commands, &rows, session);
+        own.filter(service_commands::is_rejected_output).map(|command| command.row.reason).collect()
     }
 
     type LoggedOutputs<'py> = (Vec<u64>, Vec<u64>, Vec<Bound<'py, PyBytes>>);
@@ -270,12 +250,9 @@ pub mod bus {
         commands: &[u8],
         session: u32,
     ) -> PyResult<LoggedOutputs<'py>> {
-        let is_resent =
-            |command: &BusCommand| command.message_reject().is_some_and(|it| super::RESEND_REASONS.contains(&it));
-        let own = bus_commands(commands, &rows).filter(|command| command.sender == session && !is_resent(command));
-        let outputs = own.filter_map(|BusCommand { row, body, .. }| {
-            let number = Origin::of(body, LOGIC_VERSION).ok()??.next_in? - 1;
-            Some(with_origin(py, body, &[]).map(|output| (row.seq, number, output)))
+        let outputs = service_commands::own_commands(commands, &rows, session).filter_map(|command| {
+            let number = service_commands::output_number(&command)?;
+            Some(with_origin(py, command.body, &[]).map(|output| (command.row.seq, number, output)))
         });
         outputs.collect()
     }
