@@ -9,6 +9,7 @@ mod book;
 mod collections;
 mod engine;
 mod execute;
+pub mod executor;
 pub mod funds;
 pub mod invariant;
 pub mod limits;

@@ -1,17 +1,19 @@
 //! The class `Engine`. After a panic, every call raises `EngineFault`.
 
-use super::executor::Executor;
 use crate::python::buffer::{Buffer, BufferMut, Plain, row_bytes};
 use crate::python::call::catch_panic;
 use engine::command::{Command, Decimal, Instrument, Side};
+use engine::executor::Executor;
 use engine::rows::LiveOrderRow;
 use engine::rows::{CommandRow, EventRow};
 use engine::{Engine, QueuePosition, QueuedOrder, UserName, limits};
+use load::engine_timing::{measure, measure_arrays};
 use pyo3::exceptions::PyOverflowError;
 use pyo3::import_exception;
 use pyo3::prelude::*;
 use pyo3::types::PyByteArray;
 use recorder::instrument_rows::{InstrumentRow, LinkedRow, RowWithMinimums};
+use sequencer_io::secret::secret;
 use std::sync::{Mutex, PoisonError};
 
 import_exception!(seriatim.engine.errors, EngineFault);
@@ -42,7 +44,8 @@ pub fn level_rows(engine: &Engine, instrument: u32, side: u8, depth: usize) -> V
 pub struct EngineHandle(Mutex<Result<Executor, String>>);
 
 impl EngineHandle {
-    pub(super) fn of(engine: Engine) -> Self {
+    fn of(mut engine: Engine) -> Self {
+        engine.set_hash_secret(secret());
         Self(Mutex::new(Ok(Executor::new(engine))))
     }
 
@@ -53,7 +56,7 @@ impl EngineHandle {
         result.inspect_err(|fault| *state = Err(fault.clone()))
     }
 
-    pub(super) fn call<T: Send>(&self, py: Python<'_>, call: impl FnOnce(&mut Executor) -> T + Send) -> PyResult<T> {
+    fn call<T: Send>(&self, py: Python<'_>, call: impl FnOnce(&mut Executor) -> T + Send) -> PyResult<T> {
         py.detach(|| self.guarded(call)).map_err(EngineFault::new_err)
     }
 
@@ -250,7 +253,7 @@ impl EngineHandle {
         mut each_ns: Option<BufferMut<'_, u32>>,
     ) -> PyResult<(u64, usize)> {
         let (commands, each_ns) = (&*commands, each_ns.as_deref_mut());
-        self.call(py, |executor| executor.measure(commands, each_ns))
+        self.call(py, |executor| measure(executor, commands, each_ns))
     }
 
     fn measure_arrays(
@@ -261,7 +264,7 @@ impl EngineHandle {
         mut events: BufferMut<'_, EventRow>,
     ) -> PyResult<u64> {
         let (commands, events) = (&*commands, &mut *events);
-        self.call(py, |executor| executor.measure_arrays(commands, array_length, events))
+        self.call(py, |executor| measure_arrays(executor, commands, array_length, events))
     }
 }
 

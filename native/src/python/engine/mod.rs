@@ -2,7 +2,6 @@
 
 pub mod class;
 mod event_objects;
-mod executor;
 mod fields;
 pub mod order_state;
 mod payloads;
@@ -13,12 +12,12 @@ use pyo3::prelude::*;
 
 #[pymodule(submodule)]
 pub mod engine {
-    use super::executor::duration_ns;
     use super::order_state::{OrderStateRow, apply_events};
     use crate::python::buffer::{Buffer, BufferMut};
     use crate::python::call::catch_panic;
     use engine::limits::COMMAND_BODY_BYTES_MAX;
     use engine::rows::{CommandRow, EventRow};
+    use load::engine_timing::duration_ns;
     use pyo3::exceptions::PyValueError;
     use pyo3::prelude::*;
     use pyo3::types::PyBytes;

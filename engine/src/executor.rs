@@ -1,17 +1,17 @@
 //! An engine that takes arrays of commands, and fills arrays of events.
 
-use engine::Engine;
-use engine::event::Event;
-use engine::logic::VENUE_CONTROLS;
-use engine::rows::{CommandRow, EventRow};
-use sequencer_io::secret::secret;
+use crate::engine::Engine;
+use crate::logic::VENUE_CONTROLS;
+use crate::protocol::event::Event;
+use crate::protocol::rows::{CommandRow, EventRow};
 use std::slice;
-use std::time::Instant;
 
 /// Commands are executed in runs of this many. A run's events are kept if the caller's buffer fills up within it.
 const RUN: usize = 256;
 
+/// An engine, and the events that its caller has not taken yet.
 pub struct Executor {
+    /// The engine, for queries and settings.
     pub engine: Engine,
     events: Vec<Event>,
     /// Events of executed commands that did not fit into the caller's buffer.
@@ -20,8 +20,8 @@ pub struct Executor {
 }
 
 impl Executor {
-    pub fn new(mut engine: Engine) -> Self {
-        engine.set_hash_secret(secret());
+    /// Wraps an engine.
+    pub fn new(engine: Engine) -> Self {
         Self { engine, events: Vec::new(), rows: Vec::new(), taken: 0 }
     }
 
@@ -64,6 +64,14 @@ impl Executor {
             executed += run.len();
         }
         (executed, written)
+    }
+
+    /// Executes commands and drops their events. Returns the number of events.
+    #[inline]
+    pub fn count_events(&mut self, commands: &[CommandRow]) -> usize {
+        let mut count = 0;
+        self.engine.apply_rows(commands, &mut self.events, |_, events| count += events.len());
+        count
     }
 
     /// Runs `call`, and returns the pending events followed by those that `call` emitted.
@@ -122,36 +130,4 @@ impl Executor {
             }
         }
     }
-
-    /// Executes commands and drops their events. Returns the nanoseconds taken and the number of events. `each_ns`
-    /// receives each command's time, at the cost of two clock readings per command.
-    pub fn measure(&mut self, commands: &[CommandRow], each_ns: Option<&mut [u32]>) -> (u64, usize) {
-        let (mut count, start) = (0, Instant::now());
-        let mut apply = |rows| self.engine.apply_rows(rows, &mut self.events, |_, events| count += events.len());
-        match each_ns {
-            None => apply(commands),
-            Some(each_ns) => commands.chunks(1).zip(each_ns).for_each(|(row, ns)| *ns = duration_ns(|| apply(row))),
-        }
-        (start.elapsed().as_nanos() as u64, count)
-    }
-
-    /// Returns the nanoseconds that `apply` takes for the commands in arrays of `array_length`.
-    pub fn measure_arrays(&mut self, commands: &[CommandRow], array_length: usize, output: &mut [EventRow]) -> u64 {
-        let start = Instant::now();
-        for array in commands.chunks(array_length) {
-            let mut done = 0;
-            while done < array.len() {
-                done += self.apply(&array[done..], done as u64, output).0;
-            }
-        }
-        start.elapsed().as_nanos() as u64
-    }
-}
-
-/// Returns the time that `call` takes, including two clock readings.
-#[inline]
-pub fn duration_ns(call: impl FnOnce()) -> u32 {
-    let before = Instant::now();
-    call();
-    u32::try_from(before.elapsed().as_nanos()).unwrap_or(u32::MAX)
 }
