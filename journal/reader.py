@@ -244,7 +244,8 @@ class JournalReader(Closeable):
     def run(self, last_index: int | None = None) -> Run | None:
         """The next available blocks as one run, or None if there are none yet or block `last_index` has been read.
 
-        A run never spans epochs: each epoch begins a new segment on a single node, and a new term in a cluster.
+        A run never spans segments or terms. It can span epochs in a cluster, whose leader opens one without an election
+        for an upgrade or a new setting.
         """
         self._release_block()
         if last_index is not None and self._next_index > last_index:

@@ -264,7 +264,7 @@ class JournalSource:
         """Check the position, and continue reading if it is on the journal's history."""
         position, run = self._after._replace(journal_id=self._journal_id), self._last_run
         if run is not None and run.end.next_seq > position.seq:
-            epoch = next(frame.epoch for block in run for frame in block.frames())  # a run lies in one epoch
+            epoch = max(frame.epoch for block in run for frame in block.frames())
             position = LogPosition(self._journal_id, run.end.next_seq - 1, epoch, run.end.time_ns)
         if check_history(JournalHistory(self._reader), position):
             self._reader.seek(self._next_index)

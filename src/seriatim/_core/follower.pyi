@@ -31,7 +31,7 @@ class Agent:
         """True if an output's backlog is full, so that no block should be executed."""
 
     def execute(self, blocks: Buffer) -> None:
-        """Execute blocks of one epoch."""
+        """Execute blocks. A record ends where their epoch changes."""
 
     def open_ring(self, journal: Path) -> bool:
         """Open the ring of the journal's writer for the next `follow`. Return False if there is none."""

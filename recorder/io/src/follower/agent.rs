@@ -88,9 +88,9 @@ impl Agent {
         lock(&self.outputs).is_full()
     }
 
-    /// Executes blocks of one epoch. A block that fails closes the replica.
+    /// Executes blocks. A block that fails closes the replica.
     pub fn execute(&self, blocks: &[u8]) -> Result<(), Error> {
-        self.execute_run(&self.when_resumed(), blocks)
+        self.execute_by_epoch(&self.when_resumed(), blocks)
     }
 
     /// Opens the ring of the journal's writer for the next [`Agent::follow`]. Returns false if there is none.
@@ -154,13 +154,28 @@ impl Agent {
         self.resumed.wait_while(lock(&self.outputs), is_paused).unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Executes the blocks of each epoch as one run. One term can have several: a leader opens an epoch for an upgrade
+    /// or a new setting, without an election.
+    fn execute_by_epoch(&self, outputs: &Outputs, mut blocks: &[u8]) -> Result<(), Error> {
+        loop {
+            let epoch = epoch_of(blocks);
+            let in_epoch = split(blocks).take_while(|block| epoch_of(block).is_none_or(|own| Some(own) == epoch));
+            let (run, rest) = blocks.split_at(in_epoch.map(<[u8]>::len).sum());
+            self.execute_run(outputs, run, epoch)?;
+            if rest.is_empty() {
+                return Ok(());
+            }
+            blocks = rest;
+        }
+    }
+
     /// Executes blocks of one epoch. Market data is sent first, because it is the most urgent.
-    fn execute_run(&self, outputs: &Outputs, blocks: &[u8]) -> Result<(), Error> {
+    fn execute_run(&self, outputs: &Outputs, blocks: &[u8], epoch: Option<u32>) -> Result<(), Error> {
         let mut events = outputs.events.as_ref().map(|output| output.lock());
         let mut packets = outputs.market.as_ref().map(|output| output.lock());
         let mut slot = self.replica.lock();
         let replica = slot.as_deref_mut().ok_or_else(closed)?;
-        let (first_seq, epoch) = (replica.position().seq + 1, epoch_of(blocks));
+        let first_seq = replica.position().seq + 1;
         let mut events = events.as_mut().map(|output| output.begin_run(epoch));
         let mut packets = packets.as_mut().map(|output| output.begin_run(epoch));
         for block in split(blocks) {
@@ -202,7 +217,7 @@ impl Agent {
                 break;
             }
             if !run.is_empty() {
-                self.execute_run(&outputs, &run)?;
+                self.execute_by_epoch(&outputs, &run)?;
             }
             let market = outputs.market.as_ref();
             let park = market.map_or(PARK_MAX, |output| {

@@ -1,6 +1,6 @@
 //! The agent: following a ring, pauses, and a block that fails.
 
-use crate::fixtures::{Folder, Follower, Log, wait_for};
+use crate::fixtures::{Folder, Follower, Log, header, wait_for};
 use journal_io::broadcast::Transmitter;
 use sequencer_io::error::Code;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -55,6 +55,21 @@ fn the_agent_executes_blocks_as_they_arrive_and_publishes_its_seq() {
     });
     assert!(follower.replica.is_live());
     assert_eq!(follower.replica.lock().as_ref().unwrap().state_hash(), log.node.replayed().state_hash());
+}
+
+#[test]
+fn no_record_spans_two_epochs_of_one_term_whether_the_blocks_come_from_the_ring_or_the_journal() {
+    let (mut log, from_ring, from_journal) = (Log::new(), Follower::new(), Follower::new());
+    let first_end = log.buy().seq();
+    let mut log = log.restart();
+    Ring::new("epochs", 0, &from_ring).transmit(&log);
+    from_ring.agent.follow().unwrap();
+    from_journal.execute(&mut log);
+    for records in [from_ring, from_journal].iter().flat_map(|it| [it.events.take_records(), it.packets.take_records()])
+    {
+        let spans = Vec::from_iter(records.iter().map(|record| (header(&record.data).epoch(), record.next_seq - 1)));
+        assert_eq!(spans, [(1, first_end), (2, log.seq())]);
+    }
 }
 
 #[test]

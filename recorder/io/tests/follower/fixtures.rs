@@ -77,6 +77,14 @@ impl Log {
         self.send(&body(|body| Publish { topic, payload: b"text", ..Publish::default() }.write(body)))
     }
 
+    /// Begins the next epoch, in the same term.
+    pub fn restart(self) -> Self {
+        let mut node = self.node.restarted(Durability::Fsync);
+        let logon = node.log_on();
+        node.advance_and_settle();
+        Self { node, logon, number: 0, taken: self.taken }
+    }
+
     /// Returns the blocks since the last call.
     pub fn take(&mut self) -> Vec<u8> {
         self.node.log[std::mem::replace(&mut self.taken, self.node.log.len())..].concat()
