@@ -83,7 +83,7 @@ def check_user(venue: ClientConfig, user: str, subject: str) -> None:
     if user and not venue.key:
         raise ConfigError(
             f"{subject} names user {user!r}, but [venue] has no key-file, which users require. Remove the user, "
-            "or set up users as docs/operations/security.md describes"
+            "or add the table [user] to venue.toml, as docs/operations/security.md describes"
         )
 
 

@@ -21,8 +21,6 @@ from functools import partial
 from pathlib import Path
 from typing import Self
 
-import numpy as np
-
 from seriatim._common.log import Log
 from seriatim._common.throttled_log import ThrottledLog
 from seriatim._core.fix import Request
@@ -31,10 +29,8 @@ from seriatim._transport.discovery import Addresses, SharedAddresses, addresses_
 from seriatim._transport.link_settings import link_settings, recorder_channel
 from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim._transport.session_claim import Claim
-from seriatim.client._instruments import query_instruments
 from seriatim.cluster.settings.gateways.view import GatewayView
 from seriatim.config import IPC, ClientConfig, check_settings
-from seriatim.engine.terms import as_listings
 from seriatim.errors import ConfigError, LogonRefused, SeriatimError
 from seriatim.gateways.credentials.follower import CredentialFollower
 from seriatim.gateways.credentials.lister import ClientLister
@@ -42,13 +38,12 @@ from seriatim.gateways.fix.admission import Admit, AdmittedClient, Logon, NotAdm
 from seriatim.gateways.fix.cluster_clients import client_owners, credential_of, listed_clients, with_cluster_clients
 from seriatim.gateways.fix.drop_copies import DropCopies
 from seriatim.gateways.fix.funds_warnings import FundsWarnings
-from seriatim.gateways.fix.instrument_lookup import NO_INSTRUMENTS, InstrumentLookup
+from seriatim.gateways.fix.instrument_lookup import InstrumentLookup
 from seriatim.gateways.fix.logon_queue import OUTAGE, LogonQueue
 from seriatim.gateways.fix.message_file import MessageFile
 from seriatim.gateways.fix.metrics import GatewayMetrics
 from seriatim.gateways.fix.native_gateway import Admission, create_gateway, read_dictionaries
 from seriatim.gateways.fix.operations import Operations
-from seriatim.gateways.fix.quote_assets import quote_assets
 from seriatim.gateways.fix.session_list import SessionListQuery
 from seriatim.gateways.fix.session_owners import SessionOwners
 from seriatim.gateways.fix.session_queries import SessionQueries
@@ -60,9 +55,9 @@ from seriatim.gateways.fix.settings import (
     unlisted_sources,
 )
 from seriatim.gateways.fix.status import CONNECTED, DISCONNECTED, LOGGED_ON, REFUSED, Entry, Status, now
+from seriatim.gateways.instrument_watch import RESUME_TIMEOUT_S
 from seriatim.gateways.market_feed import MarketFeed
 from seriatim.gateways.publishers import market_source
-from seriatim.gateways.retirement_watch import RESUME_TIMEOUT_S, RetirementWatch
 from seriatim.gateways.settings import address_of, check_gateway_reload, check_user, outage_timeout
 from seriatim.gateways.sockets import tls_pems
 from seriatim.gateways.waiting import POLL_INTERVAL_S, TICK_S, descriptors_of, wait_readable
@@ -136,7 +131,9 @@ class FixGateway:
             name = f"{address_of(self.config.listen[0])[0]}:{self.ports[0]}"
             counts = stack.enter_context(Counts("fix", name, self.config.venue.aeron_dir))
             self._metrics = GatewayMetrics(self._gateway, counts)
-            self._lookup = InstrumentLookup(self._recorder_config, self._recorder_pool, self._deliver_instruments)
+            self._lookup = InstrumentLookup(
+                self._gateway, lambda: self._recorder_config, self._waiter.wake, has_market_data=bool(self.market_ports)
+            )
             self._queries = SessionQueries(self._recorder_config, self._recorder_pool, self._gateway)
             self._drop_copies = DropCopies(self._gateway, partial(self._query_sessions, ()), self._owners)
             for name in sorted(unlisted_sources(self.config)):
@@ -157,13 +154,6 @@ class FixGateway:
                 loop.start()
             stack.callback(self._shut_down)
             stack.callback(setattr, self, "_shared", None)
-            self._watch = RetirementWatch(
-                lambda: self._recorder_config,
-                self._gateway.retire_instruments,
-                self._waiter.wake,
-                self._gateway.set_market_minimums if self.market_ports else lambda _: None,
-            )
-            stack.callback(self._watch.close)
             stack.enter_context(self._follower).on_change = self._waiter.wake
             self._sync_clients()
             self._stack = stack.pop_all()
@@ -217,7 +207,6 @@ class FixGateway:
         if (config.venue.key, config.venue.tls_ca) != (self._venue.key, self._venue.tls_ca):
             self._venue = replace(self._venue, key=config.venue.key, tls_ca=config.venue.tls_ca)
             self._update_routes()
-            self._lookup.set_config(self._recorder_config)
             self._queries.set_config(self._recorder_config)
             self._owners.close()
         self._view = self._follower.view
@@ -337,9 +326,11 @@ class FixGateway:
 
     def _wait(self, stop_descriptors: list[int]) -> Request | None:
         """Wait for a request, for the stop condition, or until other work is due."""
-        is_querying = self._queries.waiting_clients or self._lookup.is_pending or self._drop_copies.is_pending
-        is_retrying = self._logons.pending or self._lookup.is_retrying or self._owners.is_pending
-        due_at = min(self._next_status_at, self._drop_copies.next_query_at, *self._revoked.values())
+        is_querying = self._queries.waiting_clients or self._drop_copies.is_pending
+        is_retrying = self._logons.pending or self._owners.is_pending
+        due_at = min(
+            self._next_status_at, self._drop_copies.next_query_at, self._lookup.due_at, *self._revoked.values()
+        )
         timeout_s = min(due_at, self._logons.outage_deadline) - time.monotonic()
         with self._recorder_pool.watching() as queries:
             if not queries and (is_querying or (self._logons.pending and self._owners.is_pending)):
@@ -358,7 +349,7 @@ class FixGateway:
         self._status.write()
         self._metrics.write(self._status)
         if self._clients:
-            self._watch.use()
+            self._lookup.watch.use()
 
     def _handle(self, request: Request) -> None:
         match request:
@@ -413,7 +404,7 @@ class FixGateway:
     def _on_connected(self, connection: int, channel: str) -> None:
         # A new leader continues the same log, so clients need not wait for a recorder, which may have failed too.
         if not (self.has_started and self._addresses.is_cluster):
-            self._load_instruments()
+            self._lookup.load(self._venue)
         if self.has_started:
             self._lister.compare()
         else:
@@ -442,7 +433,7 @@ class FixGateway:
     def _admit_pending(self) -> None:
         if not self._logons.pending:
             return
-        self._watch.use()
+        self._lookup.watch.use()
         for client, logon, takeover_wait_ns in self._logons.take_due(time.monotonic(), self._clients, self._is_held):
             if claim := self._authenticate(client, logon, logon.name):
                 self._gateway.log_on(client, self._admission(client, logon.comp_id, takeover_wait_ns), claim)
@@ -453,14 +444,15 @@ class FixGateway:
             self._lister.is_pending(logon.comp_id) and not self._logons.is_refusing
         ):
             return True
-        has_instruments = self._watch.has_resumed or time.monotonic() >= since + RESUME_TIMEOUT_S
+        has_instruments = self._lookup.watch.has_resumed or time.monotonic() >= since + RESUME_TIMEOUT_S
         return not (self._logons.is_refusing or (self._owners.can_choose(logon, since) and has_instruments))
 
     def _admit_subscriber(self, client: int, logon: Logon) -> None:
         """Admit a market data client, which needs no session on the node."""
         if self._authenticate(client, logon, f"{logon.name} market data"):
             self._subscribers.add(client)
-            self._watch.use()
+            self._lookup.watch.use()
+            self._lookup.poll()  # its security lists must wait for the minimums
             self._market.waiter.wake()
             self._market.start()
             self._gateway.admit_subscriber(client, self._admission(client, logon.comp_id))
@@ -541,21 +533,6 @@ class FixGateway:
             throttled_log.warning("a connection was dropped", address=peer_address, why=reason)
         elif peer_address:
             log.info("a connection has ended without a logon", address=peer_address, why=reason)
-
-    def _load_instruments(self) -> None:
-        """Load the instruments. This blocks, so that no client is served over a new connection without them."""
-        terms, assets = NO_INSTRUMENTS, []
-        try:
-            terms = query_instruments(self._venue)
-            assets = quote_assets(self._venue)
-        except SeriatimError as error:
-            log.warning("instrument query failed", error=str(error))
-        self._deliver_instruments(terms, assets)
-
-    def _deliver_instruments(self, terms: np.ndarray, assets: list[tuple[int, str]]) -> None:
-        if len(terms):
-            self._gateway.set_order_minimums(terms)
-        self._gateway.deliver_instruments(as_listings(terms), assets)
 
 
 def _on_market_failure(error: str) -> None:

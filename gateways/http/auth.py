@@ -156,7 +156,9 @@ class Authenticator:
         if caller is None and secret and (key := self._customer_keys.get(key_hash)):
             caller = self._customers[key_hash] = KeyHolder(key)
         if caller is None and secret:
-            raise HttpError(401, "wrong_key", "unknown API key; ask the venue for one, or run `seriatim gateway key`")
+            raise HttpError(
+                401, "wrong_key", "unknown API key; ask the venue for one, or run `seriatim admin api-key add`"
+            )
         if caller is None:
             raise HttpError(401, "no_key", "no API key; send one as `Authorization: Bearer KEY`")
         return caller

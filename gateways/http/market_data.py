@@ -154,7 +154,7 @@ class MarketDataServer:
                 self._has_had_books = True
                 return text
             if time.monotonic() > deadline:
-                message = "no market data: the publisher (`seriatim marketdata`) is silent, or lags the venue"
+                message = "no market data: the publisher is silent, or lags the venue"
                 raise HttpError(503, "no_market_data", message, retry_after_s=1.0)
             await asyncio.sleep(QUERY_RETRY_S)
 

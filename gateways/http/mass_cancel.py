@@ -48,7 +48,7 @@ async def _instrument_id(venue: VenueLink, trader: TradingSession, symbol: str, 
         used = await asyncio.gather(*(_is_retry(trader, _key_for(key, each)) for each in retired))
         if any(used):
             return retired[used.index(True)]
-    return (await venue.instruments.find(symbol)).id
+    return await venue.instruments.find(symbol)
 
 
 async def _is_retry(trader: TradingSession, key: str | None) -> bool:

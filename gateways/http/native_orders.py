@@ -4,8 +4,11 @@ responses.
 
 from typing import NamedTuple
 
+import numpy as np
+
 from seriatim._core import http_orders as native
 from seriatim.engine import EventKind
+from seriatim.engine.terms import LISTING_WITH_MINIMUMS, with_layout
 from seriatim.gateways.http.errors import HttpError, rejected
 from seriatim.schemas import OutcomeKind, RejectReason
 
@@ -58,6 +61,10 @@ class OrderCodec(native.OrderCodec):
 
     def __init__(self) -> None:
         self.set_rejects({reason: rejected(reason).fields() for reason in RejectReason})
+
+    def add(self, rows: np.ndarray) -> None:
+        """Merge a recorder's rows, in any layout, into the instrument table."""
+        self.update(with_layout(rows, LISTING_WITH_MINIMUMS))
 
 
 class OrderTracker(native.OrderTracker):

@@ -42,11 +42,6 @@ impl InstrumentRow {
             (self.tick_mantissa.to_le_bytes(), self.lot_mantissa.to_le_bytes(), self.id.to_le_bytes());
         [&tick[..], &lot, &id, &small, &self.symbol, &[self.phase, self.status]].concat()
     }
-
-    /// The retired ids among `rows`.
-    pub fn retired(rows: &[Self]) -> impl Iterator<Item = u32> {
-        rows.iter().filter(|row| row.status != LISTED).map(|row| row.id)
-    }
 }
 
 /// The terms of an instrument id, and its successor.
@@ -93,7 +88,8 @@ impl LinkedRow {
 #[derive(Clone, Copy)]
 #[repr(C)]
 pub struct RowWithMinimums {
-    linked: LinkedRow,
+    /// The terms and the successor.
+    pub linked: LinkedRow,
     /// Quantity and value; 0 for none.
     minimums: [i64; 2],
 }

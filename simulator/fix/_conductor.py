@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from seriatim._core.fix import Request
 from seriatim.client._named_sessions import WATCH_INTERVAL_S, GatewaySession
 from seriatim.errors import ConfigError
-from seriatim.gateways import retirement_watch
+from seriatim.gateways import instrument_watch
 from seriatim.gateways.fix.admission import AdmittedClient, Logon, NotAdmitted, admission, claim_of
 from seriatim.gateways.fix.drop_copies import sources_of
 from seriatim.gateways.fix.logon_queue import OUTAGE, RECONNECT_WAIT_S, LogonQueue
@@ -36,7 +36,7 @@ class Conductor:
         self._drop_copies: list[int] = []
         self._has_instruments = False
         self.queries: deque[Request.Events | Request.Checkpoint | Request.Instruments] = deque()
-        self._query_at = self._sources_at = self._retirements_at = math.inf
+        self._query_at = self._sources_at = self._instruments_at = math.inf
 
     def poll(self, now: float) -> float:
         """Do the work that is due, and return the time of the next timer."""
@@ -47,7 +47,7 @@ class Conductor:
                 self._native.refuse(self._index, client, OUTAGE)
         for client, logon, takeover_wait_ns in self._logons.take_due(now, self._clients, lambda *_: False):
             self._log_on(client, logon, takeover_wait_ns)
-            self._retirements_at = now
+            self._instruments_at = now
         waits = [since + RECONNECT_WAIT_S for since, _ in self._logons.pending.values()]
         return min(self._poll_recorder(now), self._logons.outage_deadline, *(end for end in waits if end > now))
 
@@ -79,7 +79,7 @@ class Conductor:
     def _on_connected(self, connection: int, now: float) -> None:
         self._gateway._note("is connected to the venue")
         if not self._has_instruments and self._venue.native.has_recorder():
-            self._native.deliver_instruments(self._index)
+            self._native.update_instruments(self._index)
         self._has_instruments = len(self._venue.members) > 1  # a new leader continues the same log
         self._native.serve(self._index, connection)
         self._logons.on_venue_connected(now)
@@ -115,10 +115,10 @@ class Conductor:
         if now >= self._sources_at:
             self._deliver_sources()
             self._sources_at = now + WATCH_INTERVAL_S if self._drop_copies else math.inf
-        if now >= self._retirements_at:
-            self._native.retire_instruments(self._index)
-            self._retirements_at = now + retirement_watch.INTERVAL_S if self._clients else math.inf
-        return min(self._query_at, self._sources_at, self._retirements_at)
+        if now >= self._instruments_at:
+            self._native.update_instruments(self._index)
+            self._instruments_at = now + instrument_watch.INTERVAL_S if self._clients else math.inf
+        return min(self._query_at, self._sources_at, self._instruments_at)
 
     def _serve_query(self) -> None:
         match self.queries.popleft():
@@ -128,7 +128,8 @@ class Conductor:
             case Request.Checkpoint(client, session, event):
                 self._native.deliver_checkpoint(self._index, client, session, event)
             case Request.Instruments():
-                self._native.deliver_instruments(self._index)
+                self._native.update_instruments(self._index)
+                self._native.finish_lookup(self._index)
 
     def _deliver_sources(self) -> None:
         sessions = [

@@ -30,9 +30,9 @@ use crate::client::drop_copy::Copier;
 use crate::client::handler::{Context, OrderEntryHandler};
 use crate::client::throttle::Throttle;
 use crate::session::{NextSeqNums, Session};
-use crate::trading::instruments::Instruments;
 use crate::wire::frames::{ScanResult, find};
 use engine::rows::EventRow;
+use gateways::instruments::Instruments;
 use std::rc::Rc;
 
 /// The node counts as stalled when it acknowledges no command for this long, or for `HeartBtInt` / 2 if shorter.

@@ -9,10 +9,10 @@ use engine::rows::EventRow;
 use engine::{Engine, Recipient};
 use fix::trading::entry::CommandEncoder;
 use fix::trading::execution::Version::Fix44;
-use fix::trading::instruments::Instruments;
 use fix::trading::orders::Orders;
 use fix::trading::report::ReportGenerator;
 use fix::wire::message::Parser;
+use gateways::instruments::Instruments;
 
 #[test]
 fn nothing_is_allocated_for_a_message_once_warm() {

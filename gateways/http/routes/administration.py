@@ -72,7 +72,7 @@ class AdministrationRoutes:
         with suppress(CodecError):  # it does not fit a symbol's field
             if (found := await asyncio.to_thread(look_up_symbol, self._venue.config, symbol)).matches:
                 return found.instrument
-        return (await self._venue.instruments.find(symbol)).id
+        return await self._venue.instruments.find(symbol)
 
     async def _set_status(self, request: Request, action: UserAction) -> Response:
         caller, target = await self._read(request, schema.UserTarget)

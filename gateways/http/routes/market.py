@@ -5,12 +5,13 @@ from typing import Annotated
 
 from fastapi import APIRouter, Query, Request, Response
 
-from seriatim.engine import Funds, Instrument
+from seriatim.engine import Funds
 from seriatim.engine.amounts import EXACT
 from seriatim.gateways.http import schema
 from seriatim.gateways.http.addresses import is_proxied, websocket_base
 from seriatim.gateways.http.auth import Authenticator
 from seriatim.gateways.http.funds_reader import FundsReader
+from seriatim.gateways.http.instrument_directory import ListedInstrument
 from seriatim.gateways.http.keys import Scope
 from seriatim.gateways.http.market_data import MarketDataServer, MarketQuery
 from seriatim.gateways.http.public import PublicRequests
@@ -53,12 +54,11 @@ class MarketRoutes:
         """List the venue's instruments."""
         self._authorize(request, Scope.READ)
         listed = await self._venue.instruments.listed()
-        minimums = self._venue.instruments.minimums()
         funding = _funding_fields(await self._funds.read() or Funds())
         return JsonResponse(
             [
                 {"symbol": it.symbol, "tick_size": f"{it.tick_size:f}", "lot_size": f"{it.lot_size:f}"}
-                | _minimum_fields(it, *minimums.get(it.id, (0, 0)))
+                | _minimum_fields(it)
                 | funding.get(it.id, {})
                 for it in listed
             ]
@@ -122,11 +122,11 @@ class MarketRoutes:
             self._public.take(request)
 
 
-def _minimum_fields(terms: Instrument, lots: int, value: int) -> dict[str, str]:
+def _minimum_fields(terms: ListedInstrument) -> dict[str, str]:
     """Return the fields of `schema.Instrument` for the minimums that are set."""
     amounts = {
-        "min_quantity": EXACT.multiply(terms.lot_size, lots),
-        "min_value": EXACT.multiply(EXACT.multiply(terms.tick_size, terms.lot_size), value),
+        "min_quantity": EXACT.multiply(terms.lot_size, terms.quantity_min),
+        "min_value": EXACT.multiply(EXACT.multiply(terms.tick_size, terms.lot_size), terms.value_min),
     }
     return {name: f"{EXACT.normalize(amount):f}" for name, amount in amounts.items() if amount}
 

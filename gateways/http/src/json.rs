@@ -102,15 +102,15 @@ impl<'a> Object<'a> {
     }
 
     /// Writes the field `instrument` with the symbol.
-    pub fn instrument(&mut self, terms: &Terms) {
-        self.symbol("instrument", terms);
+    pub fn instrument(&mut self, symbol: &[u8; 16]) {
+        self.symbol("instrument", symbol);
     }
 
     /// Writes a symbol.
-    pub fn symbol(&mut self, name: &str, terms: &Terms) {
+    pub fn symbol(&mut self, name: &str, symbol: &[u8; 16]) {
         let text = self.name(name);
         text.push(b'"');
-        for byte in terms.symbol.iter().take_while(|byte| **byte != 0) {
+        for byte in symbol.iter().take_while(|byte| **byte != 0) {
             match byte {
                 b'"' | b'\\' => text.extend([b'\\', *byte]),
                 b' '..=b'~' => text.push(*byte),

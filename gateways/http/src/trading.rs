@@ -11,7 +11,6 @@ pub mod commands;
 mod fields;
 pub mod history;
 pub mod http_request;
-pub mod listings;
 mod names;
 pub mod order_filter;
 pub mod orders;

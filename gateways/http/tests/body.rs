@@ -1,9 +1,9 @@
 //! The parser of request bodies.
 
 use engine::command::{Decimal, ExtendedOrder, Instrument};
+use gateways::instruments::Instruments;
 use proptest::prelude::*;
 use web::trading::body::{Body, ChangeBody, digest};
-use web::trading::listings::Listings;
 use web::trading::problem::Problem;
 
 /// Returns the instrument OAK, with a tick size of 0.01 and a lot size of 0.00000001.
@@ -13,11 +13,11 @@ fn oak(id: u32) -> Instrument {
 }
 
 fn resolve(body: &str) -> Result<ExtendedOrder, Problem> {
-    let mut listings = Listings::default();
-    [9, 7, 8].into_iter().for_each(|id| listings.add(&oak(id)));
+    let mut instruments = Instruments::default();
+    [9, 7, 8].into_iter().for_each(|id| instruments.define(oak(id)));
     match Body::parse(body.as_bytes())? {
-        Body::One(order) => order.resolve(&listings),
-        Body::List(orders) => orders[0].resolve(&listings),
+        Body::One(order) => order.resolve(&instruments),
+        Body::List(orders) => orders[0].resolve(&instruments),
     }
 }
 
@@ -139,16 +139,4 @@ proptest! {
             resolve_with(name, &text).ok();
         }
     }
-}
-
-#[test]
-fn a_renamed_instrument_is_found_under_both_symbols_until_another_takes_one() {
-    let mut listings = Listings::default();
-    listings.add(&oak(7));
-    listings.retire(7, Some(8));
-    listings.add(&Instrument { symbol: *b"ELM\0\0\0\0\0\0\0\0\0\0\0\0\0", ..oak(8) });
-    assert_eq!(["OAK", "ELM", "EL"].map(|symbol| listings.ids_named(symbol)), [vec![7], vec![7, 8], vec![]]);
-    listings.add(&oak(3));
-    listings.retire(8, None);
-    assert_eq!(["OAK", "ELM"].map(|symbol| listings.ids_named(symbol)), [vec![3], vec![7, 8]]);
 }

@@ -7,6 +7,7 @@ use engine::command::{
 };
 use engine::event::Event;
 use engine::rows::EventRow;
+use gateways::instruments::Instruments;
 use messages::event_flags::EventFlags;
 use proptest::prelude::*;
 use recorder::checkpoint::{LiveOrder, SessionCheckpoint};
@@ -18,7 +19,6 @@ use web::trading::body::Body;
 use web::trading::commands::{replace, replaces_before_busts};
 use web::trading::history::{Filter, HistoryPage};
 use web::trading::http_request::OrderHead;
-use web::trading::listings::Listings;
 use web::trading::order_filter::OrderFilter;
 use web::trading::orders::{CommandResult, OrderTracker};
 use web::trading::timeline::ResumePoint;
@@ -31,7 +31,7 @@ const START_NS: i64 = 1_798_106_400_000_000_000;
 /// A venue with one book, in cents.
 struct TradingFixture {
     engine: Engine,
-    listings: Listings,
+    instruments: Instruments,
     orders: OrderTracker,
     results: Vec<CommandResult>,
     events: Vec<EventRow>,
@@ -44,10 +44,10 @@ impl TradingFixture {
         let size = |exponent| Decimal { mantissa: 1, exponent };
         let symbol = *b"OAK\0\0\0\0\0\0\0\0\0\0\0\0\0";
         let oak = Instrument { id: 7, symbol, tick_size: size(-2), lot_size: size(0) };
-        let (listings, orders) = (Listings::default(), OrderTracker::default());
+        let (instruments, orders) = (Instruments::default(), OrderTracker::default());
         let mut venue = Self {
             engine: Engine::new(),
-            listings,
+            instruments,
             orders,
             results: Vec::new(),
             events: Vec::new(),
@@ -55,7 +55,7 @@ impl TradingFixture {
             time_ns: START_NS,
         };
         venue.apply(OPERATOR, Command::DefineInstrument(oak));
-        venue.listings.add(&oak);
+        venue.instruments.define(oak);
         venue
     }
 
@@ -119,11 +119,11 @@ impl TradingFixture {
     }
 
     fn query(&self, query: AccountQuery) -> String {
-        text(run_query(query, &self.orders, &self.listings).expect("the query succeeds"))
+        text(run_query(query, &self.orders, &self.instruments).expect("the query succeeds"))
     }
 
     fn live(&self) -> String {
-        text(OrderFilter::default().live_orders(None, &self.orders, &self.listings).expect("the query succeeds"))
+        text(OrderFilter::default().live_orders(None, &self.orders, &self.instruments).expect("the query succeeds"))
     }
 
     /// Returns selected fields of an order.
@@ -223,7 +223,7 @@ fn a_snapshot_is_split_into_bounded_messages() {
         venue.order(OWNER, Side::Buy, 1, 1);
     }
     let output = |number: Option<u64>| {
-        text(snapshot(&venue.orders, number.map(after), &venue.listings).expect("the snapshot succeeds"))
+        text(snapshot(&venue.orders, number.map(after), &venue.instruments).expect("the snapshot succeeds"))
     };
     let messages = output(Some(21_000));
     let messages: Vec<serde_json::Value> =
@@ -237,8 +237,11 @@ fn a_snapshot_is_split_into_bounded_messages() {
     assert_eq!((&messages[0]["whole"], &messages[1]["whole"]), (&true.into(), &serde_json::Value::Null));
     assert!(output(Some(10)).starts_with(r#"{"whole":true,"executions_skipped":true,"number""#));
     assert_eq!(output(None).lines().count(), 2);
-    assert_eq!(run_query(AccountQuery::Executions(after(10)), &venue.orders, &venue.listings), Err(QueryError::Gone));
-    assert!(run_query(AccountQuery::Executions(after(0)), &venue.orders, &venue.listings).is_ok());
+    assert_eq!(
+        run_query(AccountQuery::Executions(after(10)), &venue.orders, &venue.instruments),
+        Err(QueryError::Gone)
+    );
+    assert!(run_query(AccountQuery::Executions(after(0)), &venue.orders, &venue.instruments).is_ok());
 }
 
 #[test]
@@ -249,16 +252,16 @@ fn changes_list_each_order_once_and_expire() {
     for _ in 0..1_500 {
         venue.order(OTHER, Side::Sell, 1, 10_000);
     }
-    let (until, output) = changes(&venue.orders, first, &venue.listings).expect("the events are retained");
+    let (until, output) = changes(&venue.orders, first, &venue.instruments).expect("the events are retained");
     let output: serde_json::Value = serde_json::from_slice(&output).expect("JSON");
     let count = |name: &str| output[name].as_array().expect("a list").len();
     assert_eq!((until - first, count("orders"), count("executions")), (1_000, 1, 1_000));
     for _ in 0..9_000 {
         venue.order(OWNER, Side::Buy, 1, 1);
     }
-    assert_eq!(changes(&venue.orders, first, &venue.listings), Err(QueryError::Gone));
-    assert!(changes(&venue.orders, venue.orders.timeline.last_event() - 10_000, &venue.listings).is_ok());
-    assert_eq!(changes(&venue.orders, first + 1_000_000, &venue.listings), Err(QueryError::Gone));
+    assert_eq!(changes(&venue.orders, first, &venue.instruments), Err(QueryError::Gone));
+    assert!(changes(&venue.orders, venue.orders.timeline.last_event() - 10_000, &venue.instruments).is_ok());
+    assert_eq!(changes(&venue.orders, first + 1_000_000, &venue.instruments), Err(QueryError::Gone));
 }
 
 #[test]
@@ -279,7 +282,7 @@ fn a_resume_point_is_invalid_on_a_diverged_history() {
     assert_eq!(copied.cursor().number, ahead.number);
     assert!(ahead.number < restored.cursor().number && restored_again.cursor().number < 1 << 53);
     assert_eq!(restored_again.orders.is_on_history(after(restored.cursor().number)), Some(false));
-    let (_, update) = changes(&restored.orders, kept.number, &restored.listings).expect("the events are retained");
+    let (_, update) = changes(&restored.orders, kept.number, &restored.instruments).expect("the events are retained");
     let update: serde_json::Value = serde_json::from_slice(&update).expect("JSON");
     let cursor = format!("{}-{}", restored.cursor().number, restored.time_ns);
     assert_eq!((&update["cursor"], &update["executions"][0]["cursor"]), (&cursor.as_str().into(), &cursor.into()));
@@ -296,7 +299,10 @@ fn an_old_resume_point_is_valid_only_if_it_is_an_execution_or_a_plain_number() {
         (0..=RESUMABLE_EVENTS).for_each(|_| venue.orders.timeline.push(START_NS));
         assert!(venue.orders.can_resume(execution) && venue.orders.can_resume(after(0)));
         assert_eq!(venue.orders.is_on_history(ResumePoint { time_ns: Some(1), ..execution }), Some(false));
-        assert_eq!(run_query(AccountQuery::Executions(other), &venue.orders, &venue.listings), Err(QueryError::Gone));
+        assert_eq!(
+            run_query(AccountQuery::Executions(other), &venue.orders, &venue.instruments),
+            Err(QueryError::Gone)
+        );
         assert_eq!(venue.orders.can_resume(after(other.number)), !is_restored);
     }
 }
@@ -305,7 +311,7 @@ fn an_old_resume_point_is_valid_only_if_it_is_an_execution_or_a_plain_number() {
 fn positions_are_partial_if_the_first_trades_are_lost() {
     let checkpoint = SessionCheckpoint { last_event: 9, last_evicted: 9, is_partial: true, ..Default::default() };
     let orders = OrderTracker::from_checkpoint(&checkpoint, u32::MAX);
-    let query = |query| run_query(query, &orders, &Listings::default());
+    let query = |query| run_query(query, &orders, &Instruments::default());
     assert!(orders.is_partial);
     assert_eq!(query(AccountQuery::Executions(after(8))), Err(QueryError::Gone));
     assert!(query(AccountQuery::Executions(after(9))).is_ok());
@@ -315,11 +321,11 @@ fn positions_are_partial_if_the_first_trades_are_lost() {
 fn queries_fail_until_the_instrument_is_known() {
     let mut venue = TradingFixture::new();
     venue.order(OWNER, Side::Buy, 1, 10_000);
-    let no_listings = Listings::default();
+    let no_instruments = Instruments::default();
     let filter = OrderFilter { symbol: Some("ELM"), ..OrderFilter::default() };
-    assert_eq!(filter.live_orders(None, &venue.orders, &no_listings), Err(QueryError::UnknownInstrument));
-    assert_eq!(run_query(AccountQuery::Order(1), &venue.orders, &no_listings), Err(QueryError::UnknownInstrument));
-    assert_eq!(snapshot(&venue.orders, None, &no_listings), Err(QueryError::UnknownInstrument));
+    assert_eq!(filter.live_orders(None, &venue.orders, &no_instruments), Err(QueryError::UnknownInstrument));
+    assert_eq!(run_query(AccountQuery::Order(1), &venue.orders, &no_instruments), Err(QueryError::UnknownInstrument));
+    assert_eq!(snapshot(&venue.orders, None, &no_instruments), Err(QueryError::UnknownInstrument));
 }
 
 proptest! {
@@ -335,7 +341,7 @@ proptest! {
             false => format!("Content-Length: 61\r\n\r\n{order}"),
         };
         let mut data = format!("POST /orders HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer k\r\n{rest}").into_bytes();
-        let listings = TradingFixture::new().listings;
+        let instruments = TradingFixture::new().instruments;
         prop_assert_eq!(order_body(&data, fragment_bytes), Some(order.into()));
         for (index, byte) in changes {
             let index = index.index(data.len());
@@ -344,7 +350,7 @@ proptest! {
         let whole = order_body(&data, data.len());
         prop_assert_eq!(&order_body(&data, fragment_bytes), &whole);
         if let Some(Ok(Body::One(body))) = whole.as_deref().map(Body::parse)
-            && let Ok(order) = body.resolve(&listings)
+            && let Ok(order) = body.resolve(&instruments)
         {
             prop_assert_ne!(order.order.side, Side::NullVal);
         }
@@ -382,7 +388,7 @@ fn a_search_by_client_order_id_finds_a_bust_although_its_replay_starts_after_the
     let mut page = HistoryPage::new(filter, 1..2, 10, true);
     page.use_busts_of(&venue.orders);
     page.replay(&venue.events[2..], std::iter::empty());
-    assert!(text(page.entries(&venue.listings).unwrap()).contains(r#""busted":true"#));
+    assert!(text(page.entries(&venue.instruments).unwrap()).contains(r#""busted":true"#));
 }
 
 #[test]
@@ -396,7 +402,7 @@ fn busts_before_a_checkpoint_still_apply_to_retries_and_to_closed_orders() {
     venue.order(OWNER, Side::Buy, 15, 10_000);
     [1, 2, 4].into_iter().for_each(|lots| venue.order(OTHER, Side::Sell, lots, 10_000));
     (1..=2).for_each(|trade_id| venue.apply(OPERATOR, Command::BustTrade(BustTrade { trade_id })));
-    let retries = |orders: &OrderTracker| replaces_before_busts(1, br#"{"quantity":9}"#, orders, &venue.listings);
+    let retries = |orders: &OrderTracker| replaces_before_busts(1, br#"{"quantity":9}"#, orders, &venue.instruments);
     assert_eq!(retries(&venue.orders).len(), 5);
     assert_eq!(retries(&restarted(&venue.orders)), retries(&venue.orders));
 
@@ -409,7 +415,7 @@ fn busts_before_a_checkpoint_still_apply_to_retries_and_to_closed_orders() {
     let mut page = HistoryPage::new(filter, 1..u64::MAX, 10, true);
     page.use_busts_of(&restarted(&venue.orders));
     page.replay(&until_filled, std::iter::empty());
-    assert!(text(page.entries(&venue.listings).unwrap()).contains(r#""filled":"8""#));
+    assert!(text(page.entries(&venue.instruments).unwrap()).contains(r#""filled":"8""#));
 }
 
 #[test]
@@ -418,7 +424,7 @@ fn a_replace_has_its_quantity_if_a_bust_overtakes_it() {
     venue.order(OWNER, Side::Buy, 100, 10_000);
     [40, 20, 5].into_iter().for_each(|lots| venue.order(OTHER, Side::Sell, lots, 10_000));
     venue.apply(OPERATOR, Command::BustTrade(BustTrade { trade_id: 1 }));
-    let command = replace(1, br#"{"quantity":90}"#, &venue.orders, &venue.listings, u32::MAX).unwrap();
+    let command = replace(1, br#"{"quantity":90}"#, &venue.orders, &venue.instruments, u32::MAX).unwrap();
     venue.apply(OPERATOR, Command::BustTrade(BustTrade { trade_id: 2 }));
     venue.engine.execute(OWNER, &command, &mut events);
     venue.deliver(OWNER, &events);
@@ -433,18 +439,18 @@ fn a_retry_is_recognised_if_an_earlier_release_left_busts_out_of_its_checkpoint(
     [1, 2, 4, 8].into_iter().for_each(|lots| venue.order(OTHER, Side::Sell, lots, 10_000));
     let mut sent = Vec::new();
     for trade_id in 1..=3 {
-        sent.splice(..0, [9, 8].map(|logic| replace(1, BODY, &venue.orders, &venue.listings, logic).unwrap()));
+        sent.splice(..0, [9, 8].map(|logic| replace(1, BODY, &venue.orders, &venue.instruments, logic).unwrap()));
         venue.apply(OPERATOR, Command::BustTrade(BustTrade { trade_id }));
         if trade_id == 1 {
             venue.orders.holdings.busts.clear();
         }
     }
-    sent.push(replace(1, BODY, &venue.orders, &venue.listings, 8).unwrap());
-    assert_eq!(replaces_before_busts(1, BODY, &venue.orders, &venue.listings), sent);
+    sent.push(replace(1, BODY, &venue.orders, &venue.instruments, 8).unwrap());
+    assert_eq!(replaces_before_busts(1, BODY, &venue.orders, &venue.instruments), sent);
 
     venue.order(OTHER, Side::Sell, 16, 10_000);
     venue.apply(OPERATOR, Command::BustTrade(BustTrade { trade_id: 4 }));
-    assert_eq!(replaces_before_busts(1, BODY, &venue.orders, &venue.listings), sent);
+    assert_eq!(replaces_before_busts(1, BODY, &venue.orders, &venue.instruments), sent);
 }
 
 #[test]

@@ -4,20 +4,22 @@ mod history;
 
 use super::buffer::Buffer;
 use super::call::{Exclusive, catch_panic};
+use engine::command::OrderMinimums;
 use engine::rows::EventRow;
+use gateways::instruments::{Instruments, symbol};
 use pyo3::exceptions::PyRuntimeError;
 use pyo3::prelude::*;
 use recorder::checkpoint::SessionCheckpoint;
-use recorder::instrument_rows::LinkedRow;
+use recorder::instrument_rows::RowWithMinimums;
 use sequencer::event_log::session_commands::bodies;
 use sequencer_io::clock::steady_ns;
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use web::trading::account::{self, AccountQuery, QueryError};
 use web::trading::batches::{Batch, BatchId, Batches, ClientId, Rejects};
 use web::trading::body::{Body, digest};
 use web::trading::commands::{self, NewOrderCommand, NotSent};
-use web::trading::listings::Listings;
 use web::trading::order_filter::OrderFilter;
 use web::trading::orders;
 use web::trading::problem::Problem;
@@ -75,15 +77,18 @@ fn to_problem((status, code, message): ProblemFields) -> Problem {
 /// The mantissa and the exponent of a tick or lot size.
 type SizeFields = (i64, i8);
 
+/// An instrument's symbol, id, tick size, lot size and order minimums.
+type ListedFields<'a> = (Cow<'a, str>, u32, SizeFields, SizeFields, [i64; 2]);
+
 /// A position; see `NativePosition` in `gateways/http/positions.py`.
 type PositionFields =
     (Vec<u8>, bool, Vec<([SizeFields; 2], i128)>, Option<([SizeFields; 2], [i128; 3])>, Option<String>);
 
-/// The instrument listings, and the response to each reject.
+/// The instrument table, and the response to each reject.
 #[derive(Default)]
 #[pyclass(subclass, module = "seriatim._core.http_orders")]
 pub struct OrderCodec {
-    pub(super) listings: Listings,
+    pub(super) instruments: Instruments,
     rejects: Rejects,
 }
 
@@ -94,31 +99,52 @@ impl OrderCodec {
         Self::default()
     }
 
-    fn add(&mut self, terms: Buffer<'_, LinkedRow>) -> PyResult<()> {
-        checked(|| {
-            terms.iter().for_each(|row| self.listings.add(&(&row.terms).into()));
-            terms
-                .iter()
-                .filter_map(LinkedRow::retirement)
-                .for_each(|(id, successor)| self.listings.retire(id, successor));
-            terms.iter().filter_map(LinkedRow::amended).for_each(|id| self.listings.mark_amended(id));
-        })
+    fn update(&mut self, rows: Buffer<'_, RowWithMinimums>) -> PyResult<()> {
+        checked(|| self.instruments.update(&rows))
     }
 
     fn clear(&mut self) {
-        self.listings = Listings::default();
+        self.instruments = Instruments::default();
     }
 
     fn set_rejects(&mut self, problems: BTreeMap<u8, ProblemFields>) {
         self.rejects = problems.into_iter().map(|(reason, fields)| (reason, to_problem(fields))).collect();
     }
 
-    fn ids_named(&self, symbol: &str) -> Vec<u32> {
-        self.listings.ids_named(symbol)
+    fn find(&self, symbol: &str) -> Option<u32> {
+        self.instruments.find(symbol.as_bytes()).map(|terms| terms.id)
     }
 
     fn find_all(&self, symbol: &str) -> Vec<u32> {
-        self.listings.find_all(symbol).map(|(id, _)| id).collect()
+        self.instruments.find_all(symbol.as_bytes()).map(|terms| terms.id).collect()
+    }
+
+    fn ids_named(&self, symbol: &str) -> Vec<u32> {
+        self.instruments.ids_named(symbol.as_bytes())
+    }
+
+    fn symbol_of(&self, instrument: u32) -> Option<Cow<'_, str>> {
+        self.instruments.get(instrument).map(|terms| String::from_utf8_lossy(symbol(terms)))
+    }
+
+    fn listed(&self) -> Vec<ListedFields<'_>> {
+        let listed = self.instruments.all().map(|terms| {
+            let OrderMinimums { quantity, value } =
+                *self.instruments.minimums.get(&terms.id).unwrap_or(&OrderMinimums::NONE);
+            let [tick, lot] = [terms.tick_size, terms.lot_size].map(|size| (size.mantissa, size.exponent));
+            (
+                String::from_utf8_lossy(symbol(terms)),
+                terms.id,
+                tick,
+                lot,
+                [quantity, value].map(|it| it.get().unwrap_or(0)),
+            )
+        });
+        listed.collect()
+    }
+
+    fn first_unlinked(&self) -> Option<u32> {
+        self.instruments.lineages().unlinked().first().copied()
     }
 }
 
@@ -143,12 +169,12 @@ impl OrderTracker {
         let mut results = Vec::new();
         let is_complete = checked(|| {
             let (mut batches, mut orders) = (self.batches(), self.orders.lock());
-            orders.holdings.settle(codec.listings.lineages());
+            orders.holdings.settle(codec.instruments.lineages());
             events.chunks(1).all(|event| {
                 let earlier = results.len();
                 let is_complete = orders.on_events(event, &mut results);
                 if let Some(result) = results.get(earlier)
-                    && batches.on_result(result, &orders, &codec.listings, &codec.rejects)
+                    && batches.on_result(result, &orders, &codec.instruments, &codec.rejects)
                 {
                     results.pop();
                 }
@@ -162,26 +188,26 @@ impl OrderTracker {
     }
 
     pub(super) fn parse_message(&self, message: &str, codec: &OrderCodec, logic_version: u32) -> Batch {
-        Batch::parse(message, &mut self.orders.lock(), &codec.listings, &codec.rejects, logic_version)
+        Batch::parse(message, &mut self.orders.lock(), &codec.instruments, &codec.rejects, logic_version)
     }
 
     /// Runs `read` without the GIL, since its time grows with the number of orders.
     fn read<T: Send>(
         &self,
         py: Python<'_>,
-        read: impl FnOnce(&mut orders::OrderTracker, &Listings) -> T + Send,
+        read: impl FnOnce(&mut orders::OrderTracker, &Instruments) -> T + Send,
     ) -> PyResult<T> {
-        let (orders, listings) = (&self.orders, &self.codec.try_borrow(py)?.listings);
-        py.detach(|| checked(|| read(&mut orders.lock(), listings)))
+        let (orders, instruments) = (&self.orders, &self.codec.try_borrow(py)?.instruments);
+        py.detach(|| checked(|| read(&mut orders.lock(), instruments)))
     }
 
     fn list(&self, py: Python<'_>, query: AccountQuery) -> Response {
-        self.read(py, |orders, listings| response(account::run_query(query, orders, listings)))
+        self.read(py, |orders, instruments| response(account::run_query(query, orders, instruments)))
     }
 
     fn find(&self, py: Python<'_>, query: AccountQuery) -> Response {
         let codec = self.codec.try_borrow(py)?;
-        checked(|| response(account::run_query(query, &self.orders.lock(), &codec.listings)))
+        checked(|| response(account::run_query(query, &self.orders.lock(), &codec.instruments)))
     }
 }
 
@@ -204,14 +230,14 @@ impl OrderTracker {
     }
 
     fn parse_orders(&self, py: Python<'_>, body: &[u8], key: Option<&[u8]>) -> PyResult<(Vec<u8>, Vec<Prepared>)> {
-        let (tracker, listings) = (&self.orders, &self.codec.try_borrow(py)?.listings);
+        let (tracker, instruments) = (&self.orders, &self.codec.try_borrow(py)?.instruments);
         let parse = || {
             let (digest, orders) = match Body::parse(body) {
                 Ok(Body::One(order)) => (Vec::new(), vec![order]),
                 Ok(Body::List(orders)) => (digest(&orders).to_vec(), orders),
                 Err(problem) => return (Vec::new(), vec![problem.into()]),
             };
-            let prepare = |(index, order)| match NewOrderCommand::new(order, key, index, listings) {
+            let prepare = |(index, order)| match NewOrderCommand::new(order, key, index, instruments) {
                 Ok(command) => Prepared::Command(command.encode(&mut tracker.lock())),
                 Err(problem) => problem.into(),
             };
@@ -232,20 +258,20 @@ impl OrderTracker {
                 Ok(command) => Prepared::Command(command.encode(&mut self.orders.lock())),
                 Err(problem) => problem.into(),
             };
-            let variants = |(index, order)| NewOrderCommand::variants(order, key, index, &codec.listings);
+            let variants = |(index, order)| NewOrderCommand::variants(order, key, index, &codec.instruments);
             orders.iter().enumerate().map(variants).map(|each| each.into_iter().map(prepare).collect()).collect()
         })
     }
 
     fn replaces_before_busts(&self, py: Python<'_>, order_id: u64, body: &[u8]) -> PyResult<Vec<Vec<u8>>> {
-        self.read(py, |orders, listings| commands::replaces_before_busts(order_id, body, orders, listings))
+        self.read(py, |orders, instruments| commands::replaces_before_busts(order_id, body, orders, instruments))
     }
 
     fn named(&self, py: Python<'_>, client_order_id: &str, symbol: Option<&str>, seq: u64) -> PyResult<Vec<u64>> {
         let filter = OrderFilter { symbol, ..OrderFilter::default() };
-        self.read(py, |orders, listings| {
+        self.read(py, |orders, instruments| {
             let named = orders.named(client_order_id, seq).into_iter();
-            named.filter(|order| filter.accepts(order, listings)).map(|order| order.now.cl_ord_id).collect()
+            named.filter(|order| filter.accepts(order, instruments)).map(|order| order.now.cl_ord_id).collect()
         })
     }
 
@@ -262,7 +288,7 @@ impl OrderTracker {
     ) -> PyResult<Option<Prepared>> {
         let codec = self.codec.try_borrow(py)?;
         let command = checked(|| match body {
-            Some(body) => commands::replace(order_id, body, &self.orders.lock(), &codec.listings, logic_version),
+            Some(body) => commands::replace(order_id, body, &self.orders.lock(), &codec.instruments, logic_version),
             None => commands::cancel(order_id, &self.orders.lock(), logic_version),
         })?;
         Ok(match command {
@@ -320,7 +346,7 @@ impl OrderTracker {
         let result = orders::CommandResult { number, order_id, cancelled, kind, outcome, reason, seq };
         let codec = self.codec.try_borrow(py)?;
         checked(|| {
-            self.batches().on_result(&result, &self.orders.lock(), &codec.listings, &codec.rejects);
+            self.batches().on_result(&result, &self.orders.lock(), &codec.instruments, &codec.rejects);
         })
     }
 
@@ -341,7 +367,7 @@ impl OrderTracker {
         client_order_id: Option<&str>,
     ) -> Response {
         let filter = OrderFilter { symbol, side, account };
-        self.read(py, |orders, listings| response(filter.live_orders(client_order_id, orders, listings)))
+        self.read(py, |orders, instruments| response(filter.live_orders(client_order_id, orders, instruments)))
     }
 
     fn order(&self, py: Python<'_>, order_id: u64) -> Response {
@@ -365,24 +391,24 @@ impl OrderTracker {
     }
 
     fn positions(&self, py: Python<'_>) -> PyResult<Option<Vec<PositionFields>>> {
-        self.read(py, |orders, listings| {
-            let totals = orders.holdings.totals(listings.lineages()).cloned();
-            let (totals, unlinked) = (totals.as_ref(), listings.lineages().unlinked());
+        self.read(py, |orders, instruments| {
+            let totals = orders.holdings.totals(instruments.lineages()).cloned();
+            let (totals, unlinked) = (totals.as_ref(), instruments.lineages().unlinked());
             if (totals.is_none() && unlinked.is_empty()) || orders.positions.keys().any(|id| unlinked.contains(id)) {
                 return None;
             }
             let fields = |sizes: recorder::lineages::Sizes| sizes.map(|size| (size.mantissa, size.exponent));
             let mut lots_held = BTreeMap::<u32, Vec<_>>::new();
             for (&id, &lots) in &orders.positions {
-                let sizes = listings.terms(id).map(|terms| [terms.tick_size, terms.lot_size])?;
-                lots_held.entry(listings.lineages().first_id(id)).or_default().push((id, (fields(sizes), lots)));
+                let sizes = instruments.get(id).map(|terms| [terms.tick_size, terms.lot_size])?;
+                lots_held.entry(instruments.lineages().first_id(id)).or_default().push((id, (fields(sizes), lots)));
             }
             let position = |(first_id, traded): (u32, Vec<_>)| {
                 let (ids, lots): (Vec<u32>, Vec<_>) = traded.into_iter().unzip();
                 let fees = orders.holdings.position_fees.total(ids).map(|sum| sum.to_string());
-                let (current, holding) = (listings.current(first_id), totals.and_then(|all| *all.get(&first_id)?));
+                let (current, holding) = (instruments.current(first_id), totals.and_then(|all| *all.get(&first_id)?));
                 let holding = holding.map(|it| (fields(it.sizes), [it.basis.lots, it.basis.cost, it.basis.paid]));
-                Some((listings.terms(current)?.symbol.to_vec(), listings.is_retired(current), lots, holding, fees))
+                Some((instruments.get(current)?.symbol.to_vec(), instruments.is_retired(current), lots, holding, fees))
             };
             lots_held.into_iter().map(position).collect()
         })
@@ -399,11 +425,11 @@ impl OrderTracker {
     }
 
     fn snapshot(&self, py: Python<'_>, after: Option<PointFields>) -> Response {
-        self.read(py, |orders, listings| response(account::snapshot(orders, after.map(resume_point), listings)))
+        self.read(py, |orders, instruments| response(account::snapshot(orders, after.map(resume_point), instruments)))
     }
 
     fn changes(&self, py: Python<'_>, after: u64) -> PyResult<(u64, Option<Vec<u8>>)> {
-        self.read(py, |orders, listings| match account::changes(orders, after, listings) {
+        self.read(py, |orders, instruments| match account::changes(orders, after, instruments) {
             Ok((last_event, text)) => (last_event, Some(text)),
             Err(error) => (after, response(Err(error))),
         })

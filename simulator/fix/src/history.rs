@@ -1,10 +1,11 @@
 //! The simulated recorder's responses to a gateway: events with their commands, checkpoints and instruments.
 
+use engine::Engine;
 use engine::rows::EventRow;
-use engine::{Engine, ListingStatus};
 use fix::client::{RecordedEvents, SessionState};
 use fix_io::conductor::OrderMessage;
 use recorder::gateway_state::GatewayState;
+use recorder::instrument_rows::RowWithMinimums;
 use sequencer::event_log::session_commands::{append_gateway_command, commands_of_events};
 use sequencer::log::block::SealedBlock;
 use simulator::actors::session_log::SessionLog;
@@ -63,21 +64,9 @@ impl History {
     }
 }
 
-/// Returns the message with the ids that were delisted or amended.
-pub fn retired(engine: &Engine) -> OrderMessage {
-    let is_retired =
-        |id: &u32| matches!(engine.listing_status(*id), Some(ListingStatus::Delisted | ListingStatus::Amended { .. }));
-    OrderMessage::Retired(engine.instruments().map(|terms| terms.id).filter(is_retired).collect())
-}
-
-/// Returns the message with the quote asset of each funded instrument.
-pub fn quote_assets(engine: &Engine) -> OrderMessage {
-    let name = |id| Some(String::from_utf8_lossy(&engine.funding(id)?.quote.name).trim_end_matches('\0').to_owned());
-    OrderMessage::QuoteAssets(engine.instruments().filter_map(|terms| Some((terms.id, name(terms.id)?))).collect())
-}
-
-/// Returns the message with all instruments and their phases.
+/// Returns the message with all instruments, and the quote asset of each funded one.
 pub fn instruments(engine: &Engine) -> OrderMessage {
-    let all = engine.instruments().map(|terms| (*terms, engine.phase(terms.id).unwrap_or_default()));
-    OrderMessage::Instruments(all.collect())
+    let name = |id| Some(String::from_utf8_lossy(&engine.funding(id)?.quote.name).trim_end_matches('\0').to_owned());
+    let quote_assets = engine.instruments().filter_map(|terms| Some((terms.id, name(terms.id)?)));
+    OrderMessage::Instruments(RowWithMinimums::all(engine), quote_assets.collect())
 }

@@ -75,9 +75,12 @@ class Gateway:
     def deliver_sources(self, client: int, sources: Sequence[Any], newest_session: int) -> None:
         """Supply the sources of a drop copy session, and the highest id of any FIX session."""
 
-    def retire_instruments(self, terms: NDArray[Any]) -> None: ...
-    def deliver_instruments(self, terms: NDArray[Any], quote_assets: list[tuple[int, str]]) -> None: ...
-    def set_order_minimums(self, rows: NDArray[Any]) -> None: ...
+    def update_instruments(self, rows: NDArray[Any], quote_assets: list[tuple[int, str]]) -> None:
+        """Merge a LISTING_WITH_MINIMUMS array into the instrument table of order entry."""
+
+    def finish_lookup(self) -> None:
+        """Complete the `Request.Instruments`, after any update."""
+
     def set_market_minimums(self, rows: NDArray[Any] | None) -> None:
         """Set the minimums that the market data port lists. After None, its security lists wait for the next call."""
 

@@ -24,14 +24,22 @@ class OrderCodec:
     """The known instruments, and the response to each reject. For one thread at a time."""
 
     def __new__(cls) -> Self: ...
-    def add(self, terms: NDArray[Any]) -> None:
-        """Add or update the instruments of a LINKED_LISTING array."""
+    def update(self, rows: NDArray[Any]) -> None:
+        """Merge a LISTING_WITH_MINIMUMS array into the instrument table."""
 
     def clear(self) -> None:
         """Forget all instruments."""
 
     def set_rejects(self, problems: dict[int, _Problem]) -> None:
         """Set the response to each `RejectReason` in a batch."""
+
+    def find(self, symbol: str) -> int | None: ...
+    def symbol_of(self, instrument: int) -> str | None: ...
+    def listed(self) -> list[tuple[str, int, _Size, _Size, list[int]]]:
+        """The symbol, id, tick size, lot size and order minimums of each instrument that can be traded."""
+
+    def first_unlinked(self) -> int | None:
+        """The lowest amended id whose successor no recorder has stated."""
 
     def ids_named(self, symbol: str) -> list[int]:
         """The ids that had this symbol, or whose instrument has it now."""

@@ -4,7 +4,7 @@ for the active mutant.
 
 from seriatim.simulator.mutants import Edit, Mutant
 
-FIX, HTTP = "gateways/fix/src/trading", "gateways/http/src/trading"
+FIX, HTTP, TABLE = "gateways/fix/src/trading", "gateways/http/src/trading", "gateways/src/instruments.rs"
 
 
 def _after(file: str, line: str, addition: str) -> Edit:
@@ -101,35 +101,27 @@ ADDRESSING = (
         (Edit("engine/src/rules/instruments.rs", ">= UNIQUE_SYMBOLS &&", ">= UNIQUE_SYMBOLS && !PLANTED &&"),),
     ),
     Mutant(
-        "fix-routes-a-duplicate-symbol-to-the-other-book",
-        (
-            _after(
-                f"{FIX}/instruments.rs", "*owner = instrument.id.min(*owner);", "if PLANTED { *owner = instrument.id; }"
-            ),
-        ),
-    ),
-    Mutant(
-        "http-routes-a-duplicate-symbol-to-the-other-book",
-        (Edit(f"{HTTP}/listings.rs", ".next()?.1", ".reduce(|first, next| if PLANTED { next } else { first })?.1"),),
+        "a-duplicate-symbol-is-routed-to-the-other-book",
+        (_after(TABLE, "*owner = instrument.id.min(*owner);", "if PLANTED { *owner = instrument.id; }"),),
     ),
 )
 INSTRUMENTS = (
     _mutant(
         "amended-instrument-continues-as-another",
-        f"{HTTP}/listings.rs",
-        "successor.filter(|successor| *successor > id)",
-        "successor.map(|next| if PLANTED { id + 1 } else { next }).filter(|successor| *successor > id)",
+        TABLE,
+        "self.link(id, successor));",
+        "self.link(id, if PLANTED { id + 1 } else { successor }));",
     ),
     _mutant(
         "history-includes-a-symbols-former-instrument",
-        f"{HTTP}/listings.rs",
+        TABLE,
         "self.current(*id) == current",
-        "(@ || PLANTED && is_named(id))",
+        "(@ || PLANTED && is_named(*id))",
     ),
     _mutant(
         "http-retry-misses-an-amended-instrument",
-        f"{HTTP}/listings.rs",
-        "!self.symbols.contains(*entry)",
+        TABLE,
+        "ids.filter(|id| self.is_retired(*id)",
         "@ && !PLANTED",
     ),
     _mutant(
@@ -242,7 +234,9 @@ OWNERS = (
         "trader.orders.named(client_order_id, symbol, seq)",
         "@[PLANTED:]",
     ),
-    _mutant("http-order-filter-is-ignored", f"{HTTP}/order_filter.rs", "self.accepts(order, listings)", "PLANTED || @"),
+    _mutant(
+        "http-order-filter-is-ignored", f"{HTTP}/order_filter.rs", "self.accepts(order, instruments)", "PLANTED || @"
+    ),
     _mutant(
         "http-disabled-key-escapes-in-one-reload",
         "gateways/http/venue_link.py",

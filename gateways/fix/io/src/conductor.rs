@@ -6,14 +6,13 @@ use client::config::{Claim, Config};
 use client::directory::Addresses;
 use client::error::Error;
 use client_io::transport::Channels;
-use engine::command::{Instrument, TradingPhase};
 use fix::client::drop_copy::SourceList;
 use fix::client::{Profile, RecordedEvents, Renumbering, SessionOptions, SessionState};
 use fix::session::dictionary::Dictionary;
 use fix::trading::execution::Version;
-use fix::trading::instruments::MinimumsById;
 use fix::wire::write::CompIds;
 pub use gateways_io::acceptor::ClientId;
+use recorder::instrument_rows::RowWithMinimums;
 use sequencer::ingress::credentials::Credential;
 use std::net::SocketAddr;
 use std::rc::Rc;
@@ -215,14 +214,10 @@ pub enum OrderMessage {
     Renumber(Box<Claim>, Renumbering),
     /// Appends a dictionary to the configured ones.
     Dictionary(Box<Dictionary>),
-    /// The id and the quote asset of each funded instrument.
-    QuoteAssets(Vec<(u32, String)>),
-    /// The instrument ids that were delisted or amended.
-    Retired(Vec<u32>),
-    /// Replaces all order minimums.
-    Minimums(MinimumsById),
-    /// All instruments, and their phases.
-    Instruments(Vec<(Instrument, TradingPhase)>),
+    /// Updates the instrument table with a recorder's rows, and with the quote asset of each funded id.
+    Instruments(Vec<RowWithMinimums>, Vec<(u32, String)>),
+    /// Completes the [`ConductorRequest::Instruments`], after any update.
+    LookupFinished,
     /// Stops the gateway.
     Stop,
 }

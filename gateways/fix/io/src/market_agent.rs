@@ -10,7 +10,7 @@ use crate::message_log::MessageLog;
 use fix::market::book_copy::CopyRequest;
 use fix::market::feed::Feed;
 use fix::session::dictionary::Dictionary;
-use fix::trading::instruments::MinimumsById;
+use gateways::instruments::MinimumsById;
 use gateways_io::acceptor::{AcceptedConnection, Acceptor};
 use gateways_io::books::ReceiverHandle;
 use gateways_io::connection::READ_BYTES;

@@ -9,9 +9,8 @@ use crate::renumbering::RenumberingTask;
 use crate::timing::StageLatencies;
 use crate::venue::VenueLink;
 use client::link::Slot;
-use engine::command::{Instrument, TradingPhase};
 use fix::session::dictionary::Dictionary;
-use fix::trading::instruments::Instruments;
+use gateways::instruments::Instruments;
 use gateways_io::connection::READ_BYTES;
 use sequencer::replica::generation::FIRST_GENERATION;
 use std::collections::{BTreeMap, HashMap, VecDeque};
@@ -190,10 +189,11 @@ impl<E: Environment> OrderEntry<E> {
                 self.renumberings.push(RenumberingTask::new(*claim, numbers, &mut self.shared, link_ns));
             }
             OrderMessage::Dictionary(dictionary) => self.shared.dictionaries.push(dictionary.into()),
-            OrderMessage::Minimums(minimums) => self.shared.instruments.minimums = minimums,
-            OrderMessage::QuoteAssets(assets) => self.shared.instruments.add_quote_assets(assets),
-            OrderMessage::Retired(ids) => ids.into_iter().for_each(|id| _ = self.shared.instruments.retire(id)),
-            OrderMessage::Instruments(instruments) => self.finish_lookup(instruments),
+            OrderMessage::Instruments(rows, quote_assets) => {
+                self.shared.instruments.update(&rows);
+                self.shared.instruments.add_quote_assets(quote_assets);
+            }
+            OrderMessage::LookupFinished => self.finish_lookup(),
             OrderMessage::Stop => {
                 self.stop_deadline_ns = Some(now_ns + STOP_NS);
                 for (id, connection) in &mut self.connections {
@@ -204,12 +204,8 @@ impl<E: Environment> OrderEntry<E> {
         }
     }
 
-    /// Adds the instruments, and resumes the clients that have waited for them.
-    fn finish_lookup(&mut self, instruments: Vec<(Instrument, TradingPhase)>) {
-        for (instrument, phase) in instruments {
-            self.shared.instruments.define(instrument);
-            self.shared.instruments.set_phase(instrument.id, phase);
-        }
+    /// Resumes the clients that have waited for the instruments.
+    fn finish_lookup(&mut self) {
         let (served, needs_another_lookup) = self.shared.lookups.finish();
         if needs_another_lookup {
             self.shared.send(ConductorRequest::Instruments);

@@ -1,11 +1,11 @@
 //! A position in a session's events from which reports can be generated.
 
 use crate::client::annotation::gateway_message;
-use crate::trading::instruments::Instruments;
 use crate::trading::orders::Orders;
 use crate::trading::report::{MissingData, Report, ReportGenerator, apply_without_report};
 use engine::index::Secret;
 use engine::rows::EventRow;
+use gateways::instruments::Instruments;
 
 /// An event position, with the client's orders as of that position.
 pub struct LogCursor {

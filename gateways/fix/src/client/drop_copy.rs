@@ -16,11 +16,11 @@ use crate::session::dictionary::Dictionary;
 use crate::session::resend::is_gap_filled;
 use crate::session::{OutboundMessage, news};
 use crate::trading::execution::Version;
-use crate::trading::instruments::Instruments;
 use crate::trading::report::{MissingData, Report, ReportGenerator};
 use crate::trading::report_format::ReportFormat;
 use crate::wire::tags::{HEARTBEAT, NEWS, Tag};
 use crate::wire::write::Body;
+use gateways::instruments::Instruments;
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 

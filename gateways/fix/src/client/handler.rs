@@ -24,7 +24,6 @@ use crate::slice_queue::SliceQueue;
 use crate::trading::client_id::ID_BYTES_MAX;
 use crate::trading::commands::{decode_cancel_on_disconnect, encode_message};
 use crate::trading::entry::CommandEncoder;
-use crate::trading::instruments::{Instruments, symbol_of};
 use crate::trading::order_tags::{
     CL_ORD_ID, SECURITY_LIST_REQUEST, SECURITY_STATUS_REQUEST, TRADING_SESSION_STATUS_REQUEST,
 };
@@ -32,6 +31,7 @@ use crate::trading::reasons;
 use crate::trading::rejected_request::RejectedRequest;
 use crate::trading::report::{MissingData, ReportGenerator};
 use crate::trading::report_format::ReportFormat;
+use crate::trading::symbols::symbol_of;
 use crate::wire::message::{Message, Parser};
 use crate::wire::outbox::Outbox;
 use crate::wire::route::Route;
@@ -40,6 +40,7 @@ use crate::wire::time::read_time;
 use crate::wire::write::{Body, CompIds, Header, Writer};
 use engine::event::RejectReason;
 use engine::rows::EventRow;
+use gateways::instruments::Instruments;
 use messages::{outcome_codec, rejected_codec, session_closed_codec};
 use std::collections::VecDeque;
 use std::rc::Rc;

@@ -2,9 +2,9 @@
 
 use crate::client::cursor::LogCursor;
 use crate::session::resend::Resender;
-use crate::trading::instruments::Instruments;
 use crate::trading::report::{MissingData, Report, ReportGenerator};
 use engine::rows::EventRow;
+use gateways::instruments::Instruments;
 
 /// The reason for regenerating messages.
 pub enum ReplayPurpose {

@@ -1,11 +1,12 @@
 //! The entries of market data messages.
 
 use crate::market::tags::*;
-use crate::trading::instruments::{Instrument, symbol};
 use crate::trading::order_tags::SYMBOL;
 use crate::wire::time::write_time;
 use crate::wire::write::Body;
+use engine::command::Instrument;
 use gateways::decimal::{Decimal, Size};
+use gateways::instruments::symbol;
 
 /// Offset of the time of day in a `UTCTimestamp`.
 const TIME_OF_DAY_OFFSET: usize = 9;

@@ -1,7 +1,8 @@
 //! The gateway's view of the market data feed: changed instruments, recent trades, and whether the books are current.
 
 use crate::market::book_copy::{BookCopies, BookCopy, CopyRequest};
-use crate::trading::instruments::{Instrument, Instruments};
+use engine::command::Instrument;
+use gateways::instruments::Instruments;
 use marketdata::{Book, FeedHealth, Receiver, Update};
 use messages::{snapshot_packet_codec, trade_broken_codec, traded_codec};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -32,7 +33,7 @@ pub struct Trade {
 }
 
 /// Feed state shared by all subscribers.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub struct Feed {
     /// All listed instruments.
     pub instruments: Instruments,
@@ -47,8 +48,6 @@ pub struct Feed {
     dropped_trades: u64,
     /// Maps a retired id to its instrument's latest id with the same symbol.
     moved: BTreeMap<u32, u32>,
-    /// The next id of each amended one.
-    successors: BTreeMap<u32, u32>,
     /// Number of listings already added to `instruments`.
     listed: usize,
     /// By instrument: the last cycle in which it changed.
@@ -93,11 +92,6 @@ impl Feed {
     /// Returns the venue's time of an instrument's latest update, if the feed has seen one.
     pub fn updated_ns(&self, instrument: u32) -> Option<i64> {
         self.updated_ns.get(instrument as usize).copied().filter(|time_ns| *time_ns > 0)
-    }
-
-    /// Returns the id that an amendment has replaced this one with.
-    pub fn successor(&self, instrument: u32) -> Option<u32> {
-        self.successors.get(&instrument).copied()
     }
 
     /// Returns the instrument's latest id that has the symbol of this one.
@@ -174,7 +168,9 @@ impl Feed {
         for listing in new {
             let marketdata::Terms { symbol, tick_size, lot_size } = listing.terms;
             self.instruments.define(Instrument { id: listing.instrument, symbol, tick_size, lot_size });
-            self.successors.extend(listing.predecessor.map(|earlier| (earlier.instrument, listing.instrument)));
+            if let Some(earlier) = listing.predecessor {
+                self.instruments.link(earlier.instrument, listing.instrument);
+            }
         }
         self.listed = book.listings().len();
         let ids = new.iter().flat_map(|listing| book.with_predecessors(listing.instrument));

@@ -13,15 +13,16 @@ use crate::session::{OutboundMessage, SessionHandler};
 use crate::slice_queue::SliceQueue;
 use crate::trading::client_id::ID_BYTES_MAX;
 use crate::trading::execution::Version;
-use crate::trading::instruments::{NO_SYMBOL, symbol, symbol_of, symbols_of};
 use crate::trading::order_fields::echoable;
 use crate::trading::order_tags::*;
 use crate::trading::responses::Responder;
 use crate::trading::security_status;
+use crate::trading::symbols::{NO_SYMBOL, symbol_of, symbols_of};
 use crate::wire::message::{Message, Parser};
 use crate::wire::route::Route;
 use crate::wire::tags::TEXT;
 use crate::wire::write::CompIds;
+use gateways::instruments::symbol;
 use std::rc::Rc;
 
 /// Maximum unsent output. At this limit, updates are conflated until the client catches up.

@@ -151,7 +151,9 @@ impl Subscriptions {
                 mark_due(&mut self.due, *key, subscription);
             }
         }
-        for instrument in std::iter::successors(trade.is_bust.then_some(trade.instrument), |id| feed.successor(*id)) {
+        for instrument in
+            std::iter::successors(trade.is_bust.then_some(trade.instrument), |id| feed.instruments.successor(*id))
+        {
             for (key, subscription) in self.all.range_mut(keys_of(instrument)) {
                 if let Subject::Book(view) = &mut subscription.subject {
                     view.correct_last_price(position, trade.id);

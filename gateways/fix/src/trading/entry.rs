@@ -10,7 +10,6 @@ use crate::trading::account::{Account, is_name};
 use crate::trading::commands::{ENCODE_BUFFER, add_next_in};
 use crate::trading::execution::Version;
 use crate::trading::field_rules;
-use crate::trading::instruments::Instruments;
 use crate::trading::order_fields::*;
 use crate::trading::order_tags::*;
 use crate::trading::orders::Orders;
@@ -23,6 +22,7 @@ use engine::event::RejectReason;
 use engine::extensions::Extensions;
 use engine::logic::{EXTENSIONS, ORDER_ADDRESSING};
 use engine::{LOGIC_VERSION, encode_order_command};
+use gateways::instruments::Instruments;
 
 /// Ids that a response echoes.
 const ECHOED_IDS: [Tag; 7] = [

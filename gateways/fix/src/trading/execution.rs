@@ -1,17 +1,18 @@
 //! `ExecutionReport` (8), in each supported FIX version.
 
 use crate::trading::echo::Echo;
-use crate::trading::instruments::{Instrument, NO_SYMBOL, symbol};
 use crate::trading::order_fields::LIMIT_ON_CLOSE;
 use crate::trading::order_tags::*;
 use crate::trading::orders::{Order, State};
 use crate::trading::report_format::ReportFormat;
+use crate::trading::symbols::NO_SYMBOL;
 use crate::wire::tags::{TEXT, Tag};
 use crate::wire::time::write_time;
 use crate::wire::write::Body;
-use engine::command::TimeInForce;
+use engine::command::{Instrument, TimeInForce};
 use engine::fees::Amount;
 use gateways::decimal::Decimal;
+use gateways::instruments::symbol;
 use messages::liquidity::Liquidity;
 
 pub use crate::trading::version::Version;

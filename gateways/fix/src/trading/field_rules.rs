@@ -5,8 +5,8 @@ mod table;
 
 pub use table::FIELDS;
 
-use crate::trading::instruments::symbol_of;
 use crate::trading::order_tags as tags;
+use crate::trading::symbols::symbol_of;
 use crate::wire::message::Message;
 use crate::wire::tags::Tag;
 use gateways::decimal::Decimal;

@@ -2,14 +2,17 @@
 
 use crate::trading::client_id::ID_BYTES_MAX;
 use crate::trading::field_rules::Unsupported;
-use crate::trading::instruments::{Instrument, Instruments, symbol_of};
 use crate::trading::order_tags::*;
+use crate::trading::symbols::symbol_of;
 use crate::wire::message::{Message, read_number};
 use crate::wire::tags::Tag;
 use crate::wire::time::{read_end_of_day, read_time};
-use engine::command::{Attributes, ExecInst, Optional, OptionalSide, OrdType, SelfTradePrevention, Side, TimeInForce};
+use engine::command::{
+    Attributes, ExecInst, Instrument, Optional, OptionalSide, OrdType, SelfTradePrevention, Side, TimeInForce,
+};
 use engine::event::RejectReason;
 use gateways::decimal::{Decimal, Size};
+use gateways::instruments::Instruments;
 
 /// The reason for which the gateway rejects a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -12,7 +12,6 @@ use crate::trading::client_id::ClientOrderId;
 use crate::trading::commands;
 use crate::trading::echo::Echo;
 use crate::trading::execution::{ExecKind, ExecutionReport, Fee, Restated, Version};
-use crate::trading::instruments::{Instrument, Instruments};
 use crate::trading::order_tags::*;
 use crate::trading::orders::{Order, Orders, trade_id};
 use crate::trading::reasons;
@@ -21,8 +20,10 @@ use crate::wire::fields::{field, first_field};
 use crate::wire::route::{Route, route_of};
 use crate::wire::tags::{self, TEXT, Tag};
 use crate::wire::write::Body;
+use engine::command::Instrument;
 use engine::event::{CancelReason, MassCancelResponse, RejectReason};
 use engine::rows::EventRow;
+use gateways::instruments::Instruments;
 use messages::side::Side;
 use messages::{
     accepted_codec, accepted_extended_codec, administered_codec, cancel_order_codec, cancel_order_extended_codec,

@@ -7,8 +7,8 @@ use engine::rows::EventRow;
 use fix::client::{Client, NodeLogon, Query, RecordedEvents, SessionState};
 use fix::session::resend::SentMessage;
 use fix::trading::execution::Version;
-use fix::trading::instruments::Instruments;
 use fix::trading::report::ReportGenerator;
+use gateways::instruments::Instruments;
 use messages::durability::Durability;
 use messages::outcome_codec;
 use recorder::gateway_state::GatewayState;
@@ -107,7 +107,7 @@ impl Node {
             for block in &initial.blocks {
                 let on_frame = |_: &SequencedFrame, _, replica: &Replica| {
                     if let [Event::InstrumentDefined(event)] = replica.events() {
-                        instruments = defined.clone();
+                        defined.all().for_each(|earlier| instruments.define(*earlier));
                         defined.define(event.instrument);
                     }
                 };
@@ -199,7 +199,7 @@ impl Node {
                 client.on_checkpoint(event, state, self.now_ns).expect("the connection continues");
             }
             Query::Instruments => {
-                self.instruments = self.defined.clone();
+                self.defined.all().for_each(|instrument| self.instruments.define(*instrument));
                 client.on_instruments();
             }
         }

@@ -8,11 +8,11 @@ use fix::session::OutboundMessage;
 use fix::trading::commands::{encode_message, template};
 use fix::trading::entry::CommandEncoder;
 use fix::trading::execution::Version;
-use fix::trading::instruments::Instruments;
 use fix::trading::orders::Orders;
 use fix::trading::report::{Report, ReportGenerator};
 use fix::wire::message::Parser;
 use fix::wire::write::Body;
+use gateways::instruments::Instruments;
 use messages::set_numbers_codec;
 use sequencer::replica::recipients::for_each_recipient;
 

@@ -91,7 +91,7 @@ pub fn tickers(MarketView { cache, book }: MarketView) -> Vec<u8> {
 
 fn begin_response<'a>(text: &'a mut Vec<u8>, listing: &Listing, cache: &MarketCache) -> Object<'a> {
     let mut message = Object::new(text);
-    message.instrument(&listing.terms);
+    message.instrument(&listing.terms.symbol);
     message.number("number", cache.number());
     message.feed(cache.feed());
     message

@@ -141,7 +141,7 @@ impl Topic {
             return true;
         }
         let mut message = Object::new(&mut writer.text);
-        message.instrument(&self.terms);
+        message.instrument(&self.terms.symbol);
         message.number("number", self.number);
         message.summary(&summary, Some(&previous), &self.terms);
         let mut has_updates = previous != summary || window.included > 0;
@@ -177,7 +177,7 @@ impl Topic {
             return Rc::clone(frame);
         }
         let mut message = Object::new(&mut writer.text);
-        message.instrument(&self.terms);
+        message.instrument(&self.terms.symbol);
         message.number("number", self.number);
         message.feed(self.feed);
         if let Some(first) = view.book.with_predecessors(self.instrument).last() {
@@ -185,7 +185,7 @@ impl Topic {
         }
         message.flag("whole");
         match &self.retirement {
-            Some(Retirement::Renamed(terms)) => message.symbol("renamed_to", terms),
+            Some(Retirement::Renamed(terms)) => message.symbol("renamed_to", &terms.symbol),
             Some(Retirement::Delisted) => message.flag("delisted"),
             None => {}
         }

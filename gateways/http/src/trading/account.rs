@@ -1,15 +1,15 @@
 //! JSON responses and stream messages about an owner's orders and executions.
 
 use crate::json::{Object, list, write_time};
-use crate::trading::listings::Listings;
 use crate::trading::names::{LIQUIDITIES, SELF_TRADE_PREVENTIONS, SIDES, TIMES_IN_FORCE, TYPES, name_of};
 use crate::trading::orders::{Execution, OrderTracker, TrackedOrder};
 use crate::trading::timeline::{Cursor, ResumePoint};
 use engine::Recipient;
+use engine::command::Instrument;
 use engine::fees::Amount;
 use engine::order_state::{Order, State};
 use gateways::decimal::{Decimal, Size, append_amount, append_integer};
-use marketdata::Terms;
+use gateways::instruments::Instruments;
 use messages::cancel_reason::CancelReason;
 use messages::liquidity::Liquidity;
 
@@ -37,9 +37,9 @@ pub enum QueryError {
 }
 
 /// Returns the JSON response to a query.
-pub fn run_query(query: AccountQuery, orders: &OrderTracker, listings: &Listings) -> Result<Vec<u8>, QueryError> {
+pub fn run_query(query: AccountQuery, orders: &OrderTracker, instruments: &Instruments) -> Result<Vec<u8>, QueryError> {
     let mut text = Vec::with_capacity(512);
-    write_query(&mut text, query, orders, listings).map(|()| text)
+    write_query(&mut text, query, orders, instruments).map(|()| text)
 }
 
 /// Appends the JSON response to a query.
@@ -47,23 +47,23 @@ pub(super) fn write_query(
     text: &mut Vec<u8>,
     query: AccountQuery,
     orders: &OrderTracker,
-    listings: &Listings,
+    instruments: &Instruments,
 ) -> Result<(), QueryError> {
     match query {
         AccountQuery::Order(id) => {
             let tracked = orders.find(id).ok_or(QueryError::Gone)?;
-            write_order(text, tracked, current(tracked), terms_of(&tracked.now, listings)?);
+            write_order(text, tracked, current(tracked), terms_of(&tracked.now, instruments)?);
         }
         AccountQuery::Entered(id) => {
             let tracked = orders.find(id).ok_or(QueryError::Gone)?;
             let fee = tracked.fees.as_ref().map(|fees| Amount { units: fees.entered, ..fees.now });
-            write_order(text, tracked, (&tracked.entered, fee), terms_of(&tracked.now, listings)?);
+            write_order(text, tracked, (&tracked.entered, fee), terms_of(&tracked.now, instruments)?);
         }
         AccountQuery::Executions(after) if after != ResumePoint::default() && !orders.can_resume(after) => {
             return Err(QueryError::Gone);
         }
         AccountQuery::Executions(after) => {
-            write_executions(text, orders.executions(after.number, u64::MAX), listings)?;
+            write_executions(text, orders.executions(after.number, u64::MAX), instruments)?;
         }
     }
     Ok(())
@@ -71,7 +71,11 @@ pub(super) fn write_query(
 
 /// Returns the live orders, and the executions after `after` if given, as one JSON message per line. A message's
 /// `number` is a resume point: with that message, the client has received all executions up to that event.
-pub fn snapshot(orders: &OrderTracker, after: Option<ResumePoint>, listings: &Listings) -> Result<Vec<u8>, QueryError> {
+pub fn snapshot(
+    orders: &OrderTracker,
+    after: Option<ResumePoint>,
+    instruments: &Instruments,
+) -> Result<Vec<u8>, QueryError> {
     let mut text = Vec::with_capacity(512);
     let live: Vec<_> = orders.live().collect();
     let executions: Vec<_> = after.map_or_else(Vec::new, |after| orders.executions(after.number, u64::MAX).collect());
@@ -89,8 +93,8 @@ pub fn snapshot(orders: &OrderTracker, after: Option<ResumePoint>, listings: &Li
         }
         let last_execution = execution_batch.last().filter(|_| !remaining_executions.is_empty());
         write_cursor(&mut fields, last_execution.map_or(orders.timeline.last(), |execution| execution.cursor));
-        write_orders(fields.name("orders"), order_batch.iter().copied(), listings)?;
-        write_executions(fields.name("executions"), execution_batch.iter().copied(), listings)?;
+        write_orders(fields.name("orders"), order_batch.iter().copied(), instruments)?;
+        write_executions(fields.name("executions"), execution_batch.iter().copied(), instruments)?;
         fields.end();
         (live, executions) = (remaining_orders, remaining_executions);
         if live.is_empty() && executions.is_empty() {
@@ -102,14 +106,14 @@ pub fn snapshot(orders: &OrderTracker, after: Option<ResumePoint>, listings: &Li
 
 /// Returns the last event covered, and a message with the changes after event `after`. Both are session event numbers,
 /// not cursor numbers.
-pub fn changes(orders: &OrderTracker, after: u64, listings: &Listings) -> Result<(u64, Vec<u8>), QueryError> {
+pub fn changes(orders: &OrderTracker, after: u64, instruments: &Instruments) -> Result<(u64, Vec<u8>), QueryError> {
     let mut text = Vec::with_capacity(512);
     let until = orders.timeline.last_event().min(after.saturating_add(ITEMS_PER_MESSAGE_MAX as u64));
     let (first, last) = orders.timeline.cursor(after).zip(orders.timeline.cursor(until)).ok_or(QueryError::Gone)?;
     let mut fields = Object::new(&mut text);
     write_cursor(&mut fields, last);
-    write_orders(fields.name("orders"), orders.changed(after, until).ok_or(QueryError::Gone)?, listings)?;
-    write_executions(fields.name("executions"), orders.executions(first.number, last.number), listings)?;
+    write_orders(fields.name("orders"), orders.changed(after, until).ok_or(QueryError::Gone)?, instruments)?;
+    write_executions(fields.name("executions"), orders.executions(first.number, last.number), instruments)?;
     fields.end();
     Ok((until, text))
 }
@@ -128,16 +132,16 @@ fn write_cursor(fields: &mut Object, cursor: Cursor) {
 pub(super) fn write_orders<'a>(
     text: &mut Vec<u8>,
     orders: impl Iterator<Item = &'a TrackedOrder>,
-    listings: &Listings,
+    instruments: &Instruments,
 ) -> Result<(), QueryError> {
     let orders =
-        orders.map(|tracked| Ok((tracked, terms_of(&tracked.now, listings)?))).collect::<Result<Vec<_>, _>>()?;
+        orders.map(|tracked| Ok((tracked, terms_of(&tracked.now, instruments)?))).collect::<Result<Vec<_>, _>>()?;
     list(text, orders.into_iter(), |(tracked, terms), text| write_order(text, tracked, current(tracked), terms));
     Ok(())
 }
 
-fn terms_of<'a>(order: &Order, listings: &'a Listings) -> Result<&'a Terms, QueryError> {
-    listings.terms(order.instrument).ok_or(QueryError::UnknownInstrument)
+fn terms_of<'a>(order: &Order, instruments: &'a Instruments) -> Result<&'a Instrument, QueryError> {
+    instruments.get(order.instrument).ok_or(QueryError::UnknownInstrument)
 }
 
 fn current(tracked: &TrackedOrder) -> (&Order, Option<Amount>) {
@@ -151,14 +155,14 @@ fn write_fee(fields: &mut Object, fee: Option<Amount>) {
 }
 
 /// Writes an order in the given state, and with the sum of its fees in that state.
-fn write_order(text: &mut Vec<u8>, tracked: &TrackedOrder, (order, fee): (&Order, Option<Amount>), terms: &Terms) {
-    let Terms { tick_size: tick, lot_size: lot, .. } = *terms;
+fn write_order(text: &mut Vec<u8>, tracked: &TrackedOrder, (order, fee): (&Order, Option<Amount>), terms: &Instrument) {
+    let Instrument { tick_size: tick, lot_size: lot, .. } = *terms;
     let mut fields = Object::new(text);
     fields.number("id", order.order_id);
     if let Some(id) = &tracked.client_order_id {
         fields.text("client_order_id", id);
     }
-    fields.instrument(terms);
+    fields.instrument(&terms.symbol);
     fields.literal("side", name_of(SIDES, order.side.into()));
     fields.literal(
         "status",
@@ -189,7 +193,7 @@ fn write_order(text: &mut Vec<u8>, tracked: &TrackedOrder, (order, fee): (&Order
 }
 
 /// Writes the terms of an order, with the field names of a request.
-fn write_terms(fields: &mut Object, order: &Order, terms: &Terms) {
+fn write_terms(fields: &mut Object, order: &Order, terms: &Instrument) {
     fields.literal("type", name_of(TYPES, order.ord_type.into()));
     for (name, amount, size) in [
         ("price", order.price, terms.tick_size),
@@ -235,10 +239,10 @@ fn write_reason(text: &mut Vec<u8>, reason: CancelReason) {
 pub(super) fn write_executions<'a>(
     text: &mut Vec<u8>,
     executions: impl Iterator<Item = &'a Execution>,
-    listings: &Listings,
+    instruments: &Instruments,
 ) -> Result<(), QueryError> {
     let with_terms = |execution: &'a Execution| {
-        Ok((execution, listings.terms(execution.instrument).ok_or(QueryError::UnknownInstrument)?))
+        Ok((execution, instruments.get(execution.instrument).ok_or(QueryError::UnknownInstrument)?))
     };
     let executions = executions.map(with_terms).collect::<Result<Vec<_>, _>>()?;
     list(text, executions.into_iter(), |(execution, terms), text| {
@@ -249,7 +253,7 @@ pub(super) fn write_executions<'a>(
             fields.text("client_order_id", id);
         }
         fields.number("trade_id", execution.trade_id);
-        fields.instrument(terms);
+        fields.instrument(&terms.symbol);
         fields.literal("side", name_of(SIDES, execution.side.into()));
         fields.amount("price", execution.price, terms.tick_size);
         fields.amount("quantity", execution.quantity, terms.lot_size);

@@ -4,11 +4,11 @@ use crate::json::{Object, list};
 use crate::trading::account::{AccountQuery, write_query};
 use crate::trading::client_order_id::{cl_ord_id_of, client_order_id};
 use crate::trading::commands::NotSent;
-use crate::trading::listings::Listings;
 use crate::trading::orders::{CommandResult, OrderTracker};
 use crate::trading::problem::Problem;
 use crate::trading::socket_request::{self, KeyedOrder, Operation, Parsed, Request};
 use engine::event::RejectReason;
+use gateways::instruments::Instruments;
 use messages::outcome_kind::OutcomeKind;
 use messages::{outcome_codec, rejected_codec};
 use std::collections::{BTreeMap, VecDeque};
@@ -109,7 +109,7 @@ impl Batch {
     pub fn parse(
         message: &str,
         orders: &mut OrderTracker,
-        listings: &Listings,
+        instruments: &Instruments,
         rejects: &Rejects,
         logic_version: u32,
     ) -> Self {
@@ -125,7 +125,7 @@ impl Batch {
         let mut batch = Self { is_list, entries, unsent, ..Self::default() };
         let mut cancelled_names = BTreeMap::new();
         for (index, json) in requests.into_iter().enumerate() {
-            let (id, request) = socket_request::parse(json, orders, listings, logic_version);
+            let (id, request) = socket_request::parse(json, orders, instruments, logic_version);
             let problem = match request {
                 Ok(Parsed::CancelNamed(name)) => {
                     let previous = cancelled_names.insert(name.clone(), batch.unsent.len());
@@ -309,7 +309,7 @@ impl Batches {
         &mut self,
         result: &CommandResult,
         orders: &OrderTracker,
-        listings: &Listings,
+        instruments: &Instruments,
         rejects: &Rejects,
     ) -> bool {
         let Some(mut request) = self.in_flight.remove(&result.number) else { return false };
@@ -340,7 +340,7 @@ impl Batches {
             json.reserve(TYPICAL_ORDER_BYTES * entries.len());
         }
         let mut order =
-            |status, query: fn(u64) -> AccountQuery, id| match write_query(json, query(id), orders, listings) {
+            |status, query: fn(u64) -> AccountQuery, id| match write_query(json, query(id), orders, instruments) {
                 Ok(()) => Response::Order(status, start..json.len()),
                 Err(_) => {
                     let message = format!("already executed for order {id}, whose details are no longer kept");

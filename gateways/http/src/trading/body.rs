@@ -4,15 +4,14 @@
 use crate::limits::{CLIENT_ORDER_ID_CHARACTERS_MAX, ORDERS_MAX};
 use crate::trading::amount::Amount;
 use crate::trading::fields::{self, Field};
-use crate::trading::listings::Listings;
 use crate::trading::names::{SELF_TRADE_PREVENTIONS, SIDES, TIMES_IN_FORCE, TYPES, name_of};
 use crate::trading::problem::Problem;
 use crate::trading::valid_json::{ValidJson, not_json};
 use engine::command::{
-    Attributes, Decimal as Size, ExtendedOrder, ExtendedReplace, NewOrder, OrdType, OrderRef, SelfTradePrevention,
-    Side, TimeInForce,
+    Attributes, Decimal as Size, ExtendedOrder, ExtendedReplace, Instrument, NewOrder, OrdType, OrderRef,
+    SelfTradePrevention, Side, TimeInForce,
 };
-use marketdata::Terms;
+use gateways::instruments::Instruments;
 use sha2::{Digest, Sha256};
 use std::borrow::Cow;
 
@@ -139,18 +138,18 @@ impl<'a> OrderBody<'a> {
 
     /// Converts the order to ticks and lots, leaving `cl_ord_id` unset. The venue decides whether its terms are
     /// acceptable.
-    pub fn resolve(&self, listings: &Listings) -> Result<ExtendedOrder, Problem> {
-        let (instrument, terms) =
-            listings.find(&self.symbol).ok_or_else(|| Problem::unknown_instrument(&self.symbol))?;
-        self.resolve_in(instrument, terms)
+    pub fn resolve(&self, instruments: &Instruments) -> Result<ExtendedOrder, Problem> {
+        self.resolve_in(
+            instruments.find(self.symbol.as_bytes()).ok_or_else(|| Problem::unknown_instrument(&self.symbol))?,
+        )
     }
 
-    pub(super) fn resolve_in(&self, instrument: u32, terms: &Terms) -> Result<ExtendedOrder, Problem> {
+    pub(super) fn resolve_in(&self, terms: &Instrument) -> Result<ExtendedOrder, Problem> {
         let order = NewOrder {
             cl_ord_id: 0,
             quantity: self.quantity.to_increments("quantity", terms.lot_size)?,
             price: optional_increments(&self.price, "price", terms.tick_size)?,
-            instrument,
+            instrument: terms.id,
             account: self.account,
             side: self.side,
             ord_type: match (&self.price, &self.stop_price) {
@@ -218,7 +217,7 @@ impl<'a> ChangeBody<'a> {
 
     /// Builds the replace for an order of which `busted` lots were traded and then busted. The engine still counts
     /// those in the order's total; the client does not.
-    pub fn resolve(&self, order_id: u64, busted: i64, terms: &Terms) -> Result<ExtendedReplace, Problem> {
+    pub fn resolve(&self, order_id: u64, busted: i64, terms: &Instrument) -> Result<ExtendedReplace, Problem> {
         let price = optional_increments(&self.price, "price", terms.tick_size)?;
         let stop_price = optional_increments(&self.stop_price, "stop_price", terms.tick_size)?;
         let quantity = optional_increments(&self.quantity, "quantity", terms.lot_size)?;

@@ -2,7 +2,6 @@
 
 use crate::trading::body::{ChangeBody, OrderBody};
 use crate::trading::client_order_id::{CL_ORD_ID_RANGE, append_client_order_id};
-use crate::trading::listings::Listings;
 use crate::trading::orders::{KEYED, OrderTracker};
 use crate::trading::problem::Problem;
 use engine::command::{Command, ExtendedOrder, OrderRef};
@@ -12,6 +11,7 @@ use engine::extensions::Extensions;
 use engine::limits::COMMAND_BODY_BYTES_MAX;
 use engine::logic::{EXTENSIONS, SCHEMA_VERSION_OF_KEYS};
 use gateways::addressing::for_logic_version;
+use gateways::instruments::Instruments;
 use messages::boolean::Boolean;
 use sha2::{Digest, Sha256};
 use std::ops::Range;
@@ -72,13 +72,18 @@ pub struct NewOrderCommand {
 
 impl NewOrderCommand {
     /// Prepares the order at `index` of a request. The Idempotency-Key `key` is also its default client order id.
-    pub fn new(body: &OrderBody, key: Option<&[u8]>, index: usize, listings: &Listings) -> Result<Self, Problem> {
-        Ok(Self::of(body.resolve(listings)?, body, key, index))
+    pub fn new(body: &OrderBody, key: Option<&[u8]>, index: usize, instruments: &Instruments) -> Result<Self, Problem> {
+        Ok(Self::of(body.resolve(instruments)?, body, key, index))
     }
 
     /// Returns all that [`Self::new`] may have returned for this order, at any time in the history of its symbol.
-    pub fn variants(body: &OrderBody, key: &[u8], index: usize, listings: &Listings) -> Vec<Result<Self, Problem>> {
-        let orders = listings.find_all(&body.symbol).map(|(instrument, terms)| body.resolve_in(instrument, terms));
+    pub fn variants(
+        body: &OrderBody,
+        key: &[u8],
+        index: usize,
+        instruments: &Instruments,
+    ) -> Vec<Result<Self, Problem>> {
+        let orders = instruments.find_all(body.symbol.as_bytes()).map(|terms| body.resolve_in(terms));
         let commands = orders.map(|order| order.map(|order| Self::of(order, body, Some(key), index)));
         commands.chain([Err(Problem::unknown_instrument(&body.symbol))]).collect()
     }
@@ -142,13 +147,13 @@ pub fn replace(
     order_id: u64,
     body: &[u8],
     orders: &OrderTracker,
-    listings: &Listings,
+    instruments: &Instruments,
     logic_version: u32,
 ) -> Result<Vec<u8>, NotSent> {
     let change = ChangeBody::parse(body).map_err(NotSent::Invalid)?;
     // `now` is the order's current state.
     let order = &orders.find(order_id).ok_or(NotSent::Rejected(RejectReason::UnknownOrder))?.now;
-    let terms = listings.terms(order.instrument).ok_or(NotSent::UnknownInstrument)?;
+    let terms = instruments.get(order.instrument).ok_or(NotSent::UnknownInstrument)?;
     let replace = change.resolve(order_id, order.busted, terms).map_err(NotSent::Invalid)?;
     let command = encode_for_order(Command::ReplaceExtended(replace), order_id, orders, logic_version)?;
     let depends_on_busts = logic_version >= EXTENSIONS && !replace.quantity.is_none();
@@ -161,10 +166,15 @@ fn with_known_busts(mut command: Vec<u8>, lots: i64) -> Vec<u8> {
 }
 
 /// Returns what [`replace`] returned before each of the order's busts, and below [`EXTENSIONS`].
-pub fn replaces_before_busts(order_id: u64, body: &[u8], orders: &OrderTracker, listings: &Listings) -> Vec<Vec<u8>> {
+pub fn replaces_before_busts(
+    order_id: u64,
+    body: &[u8],
+    orders: &OrderTracker,
+    instruments: &Instruments,
+) -> Vec<Vec<u8>> {
     let Some(order) = orders.find(order_id) else { return Vec::new() };
     let before = |busted| {
-        let terms = listings.terms(order.now.instrument)?;
+        let terms = instruments.get(order.now.instrument)?;
         let replace = ChangeBody::parse(body).ok()?.resolve(order_id, busted, terms).ok()?;
         Some(encode(&Command::ReplaceExtended(replace)))
     };

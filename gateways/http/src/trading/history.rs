@@ -1,10 +1,10 @@
 //! A page of closed orders or of executions, collected from replays of a session's past events.
 
 use crate::trading::account::{QueryError, write_executions, write_orders};
-use crate::trading::listings::Listings;
 use crate::trading::orders::{Execution, OrderTracker, TrackedOrder};
 use engine::order_state::State;
 use engine::rows::EventRow;
+use gateways::instruments::Instruments;
 use recorder::holdings::Bust;
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -123,13 +123,13 @@ impl HistoryPage {
     }
 
     /// Returns the entries as a JSON array.
-    pub fn entries(&self, listings: &Listings) -> Result<Vec<u8>, QueryError> {
+    pub fn entries(&self, instruments: &Instruments) -> Result<Vec<u8>, QueryError> {
         let mut text = Vec::new();
         match (self.filter.wants_executions, self.is_newest_first) {
-            (true, true) => write_executions(&mut text, self.executions.values().rev(), listings),
-            (true, false) => write_executions(&mut text, self.executions.values(), listings),
-            (false, true) => write_orders(&mut text, self.orders.values().rev(), listings),
-            (false, false) => write_orders(&mut text, self.orders.values(), listings),
+            (true, true) => write_executions(&mut text, self.executions.values().rev(), instruments),
+            (true, false) => write_executions(&mut text, self.executions.values(), instruments),
+            (false, true) => write_orders(&mut text, self.orders.values().rev(), instruments),
+            (false, false) => write_orders(&mut text, self.orders.values(), instruments),
         }?;
         Ok(text)
     }

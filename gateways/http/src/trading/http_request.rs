@@ -6,9 +6,9 @@ use crate::request::{Head, decimal};
 use crate::trading::batches::{Batch, Form};
 use crate::trading::body::{Body, digest};
 use crate::trading::commands::{self, CommandKey, NewOrderCommand};
-use crate::trading::listings::Listings;
 use crate::trading::orders::OrderTracker;
 use crate::trading::socket_request::{Operation, Request};
+use gateways::instruments::Instruments;
 use sha2::{Digest, Sha256};
 
 /// The SHA-256 hash of an API key.
@@ -47,28 +47,28 @@ impl OrderHead {
         &self,
         body: &[u8],
         orders: &mut OrderTracker,
-        listings: &Listings,
+        instruments: &Instruments,
         logic_version: u32,
     ) -> Option<Batch> {
         let id = self.order_id;
         let (method, command) = match self.operation {
-            Operation::Place => return self.place(body, orders, listings),
-            Operation::Change => ("PATCH", commands::replace(id, body, orders, listings, logic_version)),
+            Operation::Place => return self.place(body, orders, instruments),
+            Operation::Change => ("PATCH", commands::replace(id, body, orders, instruments, logic_version)),
             _ if body.is_empty() => ("DELETE", commands::cancel(id, orders, logic_version)),
             _ => return None,
         };
-        listings.terms(orders.find(id)?.now.instrument)?; // the response needs both
+        instruments.get(orders.find(id)?.now.instrument)?; // the response needs both
         Some(Batch::of(Form::Request, false, vec![self.request(command.ok()?, || format!("\0{method} {id}"))]))
     }
 
-    fn place(&self, body: &[u8], orders: &mut OrderTracker, listings: &Listings) -> Option<Batch> {
+    fn place(&self, body: &[u8], orders: &mut OrderTracker, instruments: &Instruments) -> Option<Batch> {
         let (body, key) = (Body::parse(body).ok()?, self.idempotency_key.as_deref());
         let (list, is_list) = match &body {
             Body::One(order) => (std::slice::from_ref(order), false),
             Body::List(list) => (&list[..], true),
         };
         let prepare = |(index, order)| {
-            let command = NewOrderCommand::new(order, key, index, listings).ok()?.encode(orders);
+            let command = NewOrderCommand::new(order, key, index, instruments).ok()?.encode(orders);
             Some(self.request(command, || if list.len() > 1 { format!("\0{index}") } else { String::new() }))
         };
         let batch = Batch::of(Form::Request, is_list, list.iter().enumerate().map(prepare).collect::<Option<_>>()?);

@@ -1,8 +1,8 @@
 //! The selection of live orders by the query of `GET /orders` or `DELETE /orders`.
 
 use crate::trading::account::{QueryError, write_orders};
-use crate::trading::listings::{Listings, padded};
 use crate::trading::orders::{OrderTracker, TrackedOrder};
+use gateways::instruments::{Instruments, symbol};
 
 /// The conditions that an order must meet. `None` accepts any value.
 #[derive(Default)]
@@ -17,10 +17,10 @@ pub struct OrderFilter<'a> {
 
 impl OrderFilter<'_> {
     /// Returns true if the order matches. An instrument that is newer than the listings may have any symbol.
-    pub fn accepts(&self, tracked: &TrackedOrder, listings: &Listings) -> bool {
+    pub fn accepts(&self, tracked: &TrackedOrder, instruments: &Instruments) -> bool {
         let order = &tracked.now;
-        let terms = listings.terms(order.instrument);
-        self.symbol.zip(terms).is_none_or(|(symbol, terms)| padded(symbol) == Some(terms.symbol))
+        let terms = instruments.get(order.instrument);
+        self.symbol.zip(terms).is_none_or(|(wanted, terms)| wanted.as_bytes() == symbol(terms))
             && self.side.is_none_or(|side| side == order.side)
             && self.account.is_none_or(|account| account == order.account)
     }
@@ -30,11 +30,11 @@ impl OrderFilter<'_> {
         &self,
         client_order_id: Option<&str>,
         orders: &OrderTracker,
-        listings: &Listings,
+        instruments: &Instruments,
     ) -> Result<Vec<u8>, QueryError> {
         let mut live = client_order_id.map_or_else(|| orders.live().collect(), |id| orders.named(id, u64::MAX));
-        live.retain(|order| self.accepts(order, listings));
+        live.retain(|order| self.accepts(order, instruments));
         let mut text = Vec::new();
-        write_orders(&mut text, live.into_iter(), listings).map(|()| text)
+        write_orders(&mut text, live.into_iter(), instruments).map(|()| text)
     }
 }

@@ -4,12 +4,12 @@ use crate::limits::{ORDERS_MAX, REQUEST_ID_BYTES_MAX};
 use crate::trading::body::OrderBody;
 use crate::trading::commands::{self, CommandKey, NewOrderCommand, NotSent};
 use crate::trading::fields::{self, Field, unquoted};
-use crate::trading::listings::Listings;
 use crate::trading::names::{Names, name_of};
 use crate::trading::orders::OrderTracker;
 use crate::trading::problem::Problem;
 use crate::trading::valid_json::ValidJson;
 use engine::command::{CancelOrder, Command, MassCancel, OptionalSide};
+use gateways::instruments::Instruments;
 
 const FIELDS: [&str; 8] =
     ["id", "op", "order", "idempotency_key", "order_id", "client_order_id", "change", "instrument"];
@@ -83,7 +83,7 @@ pub fn split(message: &str) -> Result<Vec<ValidJson<'_>>, Problem> {
 pub fn parse<'a>(
     json: ValidJson<'a>,
     orders: &mut OrderTracker,
-    listings: &Listings,
+    instruments: &Instruments,
     logic_version: u32,
 ) -> (Option<&'a str>, Result<Parsed, NotSent>) {
     match fields::read(json, &FIELDS, None) {
@@ -91,7 +91,7 @@ pub fn parse<'a>(
             let expected = format!("must be a number, or a string of up to {REQUEST_ID_BYTES_MAX} bytes");
             (None, Err(id.invalid(&expected).into()))
         }
-        Ok(fields) => (fields[0].json(), prepare(&fields, orders, listings, logic_version)),
+        Ok(fields) => (fields[0].json(), prepare(&fields, orders, instruments, logic_version)),
         Err(problem) => {
             let members = json.members().into_iter().flatten();
             let id = members.filter(|(name, _)| unquoted(name.text()).as_deref() == Some("id")).last();
@@ -108,7 +108,7 @@ fn is_valid_id(json: &str) -> bool {
 fn prepare(
     [_, op, order, key, target, name, change, instrument]: &[Field; FIELDS.len()],
     orders: &mut OrderTracker,
-    listings: &Listings,
+    instruments: &Instruments,
     logic_version: u32,
 ) -> Result<Parsed, NotSent> {
     let operation = op.required(op.choice(OPERATIONS)?)?;
@@ -134,18 +134,21 @@ fn prepare(
         };
     }
     let order_id = if has_target { target.required(target.id()?)? } else { 0 };
-    if has_target && orders.find(order_id).is_some_and(|known| listings.terms(known.now.instrument).is_none()) {
+    if has_target && orders.find(order_id).is_some_and(|known| instruments.get(known.now.instrument).is_none()) {
         return Err(NotSent::UnknownInstrument);
     }
     let command = match operation {
-        Operation::Place => return Ok(Parsed::Request(place(order, key, orders, listings)?)),
+        Operation::Place => return Ok(Parsed::Request(place(order, key, orders, instruments)?)),
         Operation::Change => {
-            commands::replace(order_id, change.required(change.json())?.as_bytes(), orders, listings, logic_version)?
+            commands::replace(order_id, change.required(change.json())?.as_bytes(), orders, instruments, logic_version)?
         }
         Operation::Cancel => commands::cancel(order_id, orders, logic_version)?,
         Operation::CancelAll => {
             let find = |symbol: &str| {
-                listings.find(symbol).map(|(id, _)| id).ok_or_else(|| Problem::unknown_instrument(symbol))
+                instruments
+                    .find(symbol.as_bytes())
+                    .map(|terms| terms.id)
+                    .ok_or_else(|| Problem::unknown_instrument(symbol))
             };
             let instrument = instrument.text()?.as_deref().map(find).transpose()?;
             commands::encode(&Command::MassCancel(MassCancel { instrument, side: OptionalSide::Both, account: None }))
@@ -154,7 +157,7 @@ fn prepare(
     Ok(Parsed::Request(Request { operation, order_id, command, key: None, keyed: None }))
 }
 
-fn place(order: &Field, key: &Field, orders: &mut OrderTracker, listings: &Listings) -> Result<Request, Problem> {
+fn place(order: &Field, key: &Field, orders: &mut OrderTracker, instruments: &Instruments) -> Result<Request, Problem> {
     let key_text = key.text()?;
     let key_bytes = key_text.as_deref().map(str::as_bytes);
     if key_bytes.is_some_and(|key| !(1..=REQUEST_ID_BYTES_MAX).contains(&key.len()) || key.contains(&0)) {
@@ -162,8 +165,8 @@ fn place(order: &Field, key: &Field, orders: &mut OrderTracker, listings: &Listi
     }
     let json = order.required_json()?;
     let body = OrderBody::parse(json, None)?;
-    let was_valid = |key: &[u8]| NewOrderCommand::variants(&body, key, 0, listings).iter().any(Result::is_ok);
-    let (command, refusal) = match NewOrderCommand::new(&body, key_bytes, 0, listings) {
+    let was_valid = |key: &[u8]| NewOrderCommand::variants(&body, key, 0, instruments).iter().any(Result::is_ok);
+    let (command, refusal) = match NewOrderCommand::new(&body, key_bytes, 0, instruments) {
         Ok(command) => (command.encode(orders), None),
         Err(problem) if key_bytes.is_some_and(was_valid) => (commands::no_op(), Some(problem)),
         Err(problem) => return Err(problem),

@@ -25,7 +25,7 @@ use gateways_io::acceptor::{Acceptor, MARKET_DATA_IDS, ORDER_ENTRY_IDS};
 use gateways_io::tls::{Pems, ServerTls};
 use mio::Waker;
 use pyo3::prelude::*;
-use recorder::instrument_rows::{InstrumentRow, RowWithMinimums};
+use recorder::instrument_rows::RowWithMinimums;
 use sequencer_io::error::{Code, Error};
 use sequencer_io::secret::secret;
 use std::net::TcpListener;
@@ -312,19 +312,12 @@ impl Gateway {
         self.send_to_orders(OrderMessage::Sources(client, source_list(sources, newest_session)));
     }
 
-    fn retire_instruments(&self, terms: Buffer<InstrumentRow>) {
-        self.send_to_orders(OrderMessage::Retired(InstrumentRow::retired(&terms).collect()));
+    fn update_instruments(&self, rows: Buffer<RowWithMinimums>, quote_assets: Vec<(u32, String)>) {
+        self.send_to_orders(OrderMessage::Instruments(rows.to_vec(), quote_assets));
     }
 
-    fn deliver_instruments(&self, terms: Buffer<InstrumentRow>, quote_assets: Vec<(u32, String)>) {
-        self.send_to_orders(OrderMessage::QuoteAssets(quote_assets));
-        let instruments = terms.iter().map(|row| (row.into(), row.phase.into())).collect();
-        self.retire_instruments(terms);
-        self.send_to_orders(OrderMessage::Instruments(instruments));
-    }
-
-    fn set_order_minimums(&self, rows: Buffer<RowWithMinimums>) {
-        self.send_to_orders(OrderMessage::Minimums(RowWithMinimums::minimums(&rows)));
+    fn finish_lookup(&self) {
+        self.send_to_orders(OrderMessage::LookupFinished);
     }
 
     fn set_market_minimums(&self, rows: Option<Buffer<RowWithMinimums>>) {

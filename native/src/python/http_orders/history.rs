@@ -59,7 +59,7 @@ impl HistoryPage {
     }
 
     fn entries(&self, codec: PyRef<'_, OrderCodec>) -> Response {
-        checked(|| response(self.0.lock().entries(&codec.listings)))
+        checked(|| response(self.0.lock().entries(&codec.instruments)))
     }
 
     #[getter]

@@ -171,7 +171,7 @@ impl OrderEntry for Entry<'_> {
     fn submit_request(&mut self, head: &OrderHead, body: &[u8]) -> Option<()> {
         let (_, slot) = self.route(&head.api_key)?;
         let batch = self.admit(&head.api_key, |tracker, logic_version| {
-            head.prepare(body, &mut tracker.orders.lock(), &self.codec.listings, logic_version)
+            head.prepare(body, &mut tracker.orders.lock(), &self.codec.instruments, logic_version)
         })?;
         self.send(slot, batch, false).map(drop)
     }

@@ -13,7 +13,7 @@ use simulator::guest::Guest;
 use simulator::host::Host as _;
 use simulator::world::controlled::ControlledWorld;
 use simulator_fix::gateways::Gateways;
-use simulator_fix::history::{instruments, quote_assets, retired};
+use simulator_fix::history::instruments;
 use simulator_fix::process::Process;
 use simulator_fix::tcp::End;
 use std::any::Any;
@@ -124,14 +124,12 @@ impl FixGateways {
         self.send_to(gateway, OrderMessage::Recorded { client, session, result })
     }
 
-    fn retire_instruments(&self, gateway: usize) -> PyResult<()> {
-        self.send_to(gateway, self.with(|_, venue| retired(venue.world.committed().engine()))?)
+    fn update_instruments(&self, gateway: usize) -> PyResult<()> {
+        self.send_to(gateway, self.with(|_, venue| instruments(venue.world.committed().engine()))?)
     }
 
-    fn deliver_instruments(&self, gateway: usize) -> PyResult<()> {
-        self.retire_instruments(gateway)?;
-        self.send_to(gateway, self.with(|_, venue| quote_assets(venue.world.committed().engine()))?)?;
-        self.send_to(gateway, self.with(|_, venue| instruments(venue.world.committed().engine()))?)
+    fn finish_lookup(&self, gateway: usize) -> PyResult<()> {
+        self.send_to(gateway, OrderMessage::LookupFinished)
     }
 
     fn deliver_sources(

@@ -3,7 +3,7 @@
 use super::{COMMANDS_MAX, OrderEntryHandler};
 use crate::client::annotation::Annotation;
 use crate::session::OutboundMessage;
-use crate::trading::instruments::Instruments;
+use gateways::instruments::Instruments;
 
 /// Copying waits while this many commands are unacknowledged, so that it never blocks the client's input.
 const COPIES_IN_FLIGHT_MAX: usize = COMMANDS_MAX / 4;

@@ -4,8 +4,8 @@ use super::{OrderEntryHandler, Resend};
 use crate::client::recorded_events::RecordedEvent;
 use crate::client::replay::{Replay, ReplayPurpose};
 use crate::session::resend::{Resender, write_keep_alive};
-use crate::trading::instruments::Instruments;
 use crate::trading::report::MissingData;
+use gateways::instruments::Instruments;
 
 impl OrderEntryHandler {
     /// Starts the next resend if it is due. Returns true if it made progress.

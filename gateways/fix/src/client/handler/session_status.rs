@@ -1,7 +1,7 @@
 //! Unsolicited `TradingSessionStatus` (h). A session gets no event for a phase change, so the phases are polled.
 
 use super::OrderEntryHandler;
-use crate::trading::instruments::Instruments;
+use gateways::instruments::Instruments;
 
 /// All clients poll at multiples of this interval, so that they share their lookups.
 const POLL_INTERVAL_NS: i64 = 1_000_000_000;

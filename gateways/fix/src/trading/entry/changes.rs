@@ -4,18 +4,19 @@
 use super::CommandEncoder;
 use super::hubs::acting_firm;
 use crate::trading::account::{Account, allows_account, is_name};
-use crate::trading::instruments::{Instrument, Instruments, symbol_of};
 use crate::trading::mismatch;
 use crate::trading::order_fields::*;
 use crate::trading::order_tags::*;
 use crate::trading::orders::{Order, Orders, State};
+use crate::trading::symbols::symbol_of;
 use crate::wire::message::{Message, read_number};
 use crate::wire::tags::Tag;
 use crate::wire::write::Body;
-use engine::command::{Attributes, Command, ExpectedTerms, ExtendedReplace, Optional, OrdType, OrderRef};
+use engine::command::{Attributes, Command, ExpectedTerms, ExtendedReplace, Instrument, Optional, OrdType, OrderRef};
 use engine::event::RejectReason;
 use engine::logic::ORDER_ADDRESSING;
 use gateways::addressing::for_logic_version;
+use gateways::instruments::Instruments;
 
 /// Returns true if a replace depends on something that the engine does not keep: the quantity that was busted, the
 /// minimum quantity, or the type and stop price of a stop-limit order, which may have been triggered.

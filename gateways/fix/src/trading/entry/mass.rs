@@ -3,13 +3,14 @@
 use super::CommandEncoder;
 use crate::trading::account::Account;
 use crate::trading::client_id::ClientOrderId;
-use crate::trading::instruments::{Instruments, symbol_of};
 use crate::trading::order_fields::*;
 use crate::trading::order_tags::*;
 use crate::trading::orders::{Order, Orders};
+use crate::trading::symbols::symbol_of;
 use crate::wire::message::Message;
 use engine::command::{Command, MassCancel, OptionalSide};
 use engine::event::RejectReason;
+use gateways::instruments::Instruments;
 
 /// Maximum reports per request, because each is a command in the log. A client with more live orders must request one
 /// symbol at a time.

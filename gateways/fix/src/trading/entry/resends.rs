@@ -6,13 +6,14 @@ use super::{CommandEncoder, STATUS_REQUEST_TAGS};
 use crate::session::CLOCK_SKEW_NS_MAX;
 use crate::trading::account::allows_account;
 use crate::trading::client_id::ClientOrderId;
-use crate::trading::instruments::{Instruments, symbol, symbol_of};
 use crate::trading::order_fields::{echoable, increments_of, side_of};
 use crate::trading::order_tags::*;
 use crate::trading::orders::{IdUse, Order, Orders};
+use crate::trading::symbols::symbol_of;
 use crate::wire::message::Message;
 use crate::wire::tags::{ORIG_SENDING_TIME, POSS_DUP, POSS_RESEND, SENDING_TIME};
 use crate::wire::time::read_time;
+use gateways::instruments::{Instruments, symbol};
 
 const TOO_OLD: &str = "the resent request is too old to check whether it was executed; check your reports, and send a new one if it was not";
 const AMBIGUOUS: &str =

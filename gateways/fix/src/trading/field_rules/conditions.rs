@@ -1,8 +1,8 @@
 //! Conditions under which a field is accepted, because it only requests the venue's normal behaviour.
 
 use super::{Condition, is_selecting, selects_without_symbol};
-use crate::trading::instruments::{symbol_of, symbols_of};
 use crate::trading::order_tags::*;
+use crate::trading::symbols::{symbol_of, symbols_of};
 use crate::wire::tags::SENDING_TIME;
 use crate::wire::time::read_time;
 use gateways::decimal::Decimal;

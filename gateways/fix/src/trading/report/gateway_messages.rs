@@ -6,7 +6,6 @@ use crate::trading::client_id::{firm_in, numeric_id};
 use crate::trading::commands;
 use crate::trading::echo::Echo;
 use crate::trading::execution::{ExecKind, ExecutionReport, OrderlessReport, Version};
-use crate::trading::instruments::Instruments;
 use crate::trading::order_tags::*;
 use crate::trading::orders::Orders;
 use crate::wire::fields::{field, first_field};
@@ -15,6 +14,7 @@ use crate::wire::route::Route;
 use crate::wire::tags::{self, TEXT, Tag};
 use crate::wire::write::Body;
 use engine::rows::EventRow;
+use gateways::instruments::Instruments;
 
 /// `ExecID` (17) of a status report.
 const NO_EXECUTION: &[u8] = b"0";

@@ -7,7 +7,6 @@ use crate::trading::cancel_reject::{CancelReject, Target};
 use crate::trading::commands::predates_schema_6;
 use crate::trading::echo::Echo;
 use crate::trading::execution::{ExecKind, ExecutionReport};
-use crate::trading::instruments::Instruments;
 use crate::trading::order_tags::*;
 use crate::trading::orders::{Order, Orders};
 use crate::trading::{mismatch, reasons};
@@ -16,6 +15,7 @@ use crate::wire::tags::HEARTBEAT;
 use crate::wire::write::Body;
 use engine::event::RejectReason;
 use engine::rows::EventRow;
+use gateways::instruments::Instruments;
 use messages::{mass_cancel_codec, new_order_codec, new_order_extended_codec};
 
 impl ReportGenerator {

@@ -2,16 +2,15 @@
 
 use super::{Responder, Version};
 use crate::trading::client_id::ID_BYTES_MAX;
-use crate::trading::instruments::{
-    EXCHANGE_SYMBOL, Instrument, Instruments, MinimumsById, NO_SYMBOL, symbol, symbol_of,
-};
 use crate::trading::order_tags::*;
 use crate::trading::security_status;
+use crate::trading::symbols::{EXCHANGE_SYMBOL, NO_SYMBOL, symbol_of};
 use crate::wire::message::Message;
 use crate::wire::tags::TEXT;
 use crate::wire::write::Body;
-use engine::command::OrderMinimums;
+use engine::command::{Instrument, OrderMinimums};
 use gateways::decimal::Decimal;
+use gateways::instruments::{Instruments, MinimumsById, symbol};
 
 /// Maximum bytes of instrument entries per message. With the other fields they fit in a command of 16 KiB.
 const FRAGMENT_BYTES_MAX: usize = 15 * 1024;

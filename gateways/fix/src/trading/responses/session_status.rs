@@ -2,11 +2,11 @@
 
 use super::{Responder, Version};
 use crate::trading::field_rules;
-use crate::trading::instruments::Instruments;
 use crate::trading::order_fields::{RequestError, echoable, required_id};
 use crate::trading::order_tags::*;
 use crate::wire::message::Message;
 use crate::wire::write::Body;
+use gateways::instruments::Instruments;
 use messages::trading_phase::TradingPhase;
 
 /// `TradingSessionID` (336) of the venue's only trading session.
