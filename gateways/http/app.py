@@ -16,7 +16,7 @@ from starlette.types import ASGIApp
 from seriatim._common.log import Log
 from seriatim.errors import SeriatimError
 from seriatim.gateways.http import schema
-from seriatim.gateways.http.auth import Authenticator, secret_of
+from seriatim.gateways.http.auth import Authenticator
 from seriatim.gateways.http.body import BodyReader
 from seriatim.gateways.http.errors import HttpError
 from seriatim.gateways.http.market_data import MarketDataServer
@@ -119,7 +119,7 @@ def _input_check(
         check_parameters(request)
         if request.method in ("GET", "DELETE") and (await bodies.read(request)).strip() not in EMPTY_BODIES:
             raise HttpError(422, "invalid_request", f"{request.method} takes no body; a filter belongs in the query")
-        await auth.look_up(secret_of(request), must_be_current=is_private and request.method == "GET")
+        await auth.look_up(request, must_be_current=is_private and request.method == "GET")
 
     return check
 

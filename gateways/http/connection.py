@@ -20,11 +20,13 @@ from starlette.types import ASGIApp, Scope
 
 from seriatim._common.log import Log
 from seriatim._core.http_server import Dispatcher
-from seriatim.gateways.http.auth import Headers
 from seriatim.gateways.http.exchanges import Exchange, HttpExchange, SocketExchange
 from seriatim.gateways.http.relay import RELAY_PATH, Relay
 
 log = Log("seriatim.http")
+
+Headers = list[tuple[bytes, bytes]]
+"""ASGI headers, with lower-case names."""
 
 NO_TIMEOUT_S = 1e9
 """Disables the event loop's own timeouts for TLS."""
@@ -122,9 +124,9 @@ class Connection(asyncio.Protocol):
             self._dispatcher.report(self._id, "tls_failed: its certificate is no longer trusted")
             self.on_abort(False)
 
-    def on_request(self, request: tuple[bytes, bytes, str, Headers, bool, bool]) -> None:
+    def on_request(self, request: tuple[bytes, bytes, str, Headers, bool, bytes | None]) -> None:
         """Start the application."""
-        method, target, version, headers, is_websocket, is_counted = request
+        method, target, version, headers, is_websocket, key_hash = request
         path, query = split_target(target)
         if is_websocket and path == RELAY_PATH.encode() and self._shared.market is not None:
             self._start_relay(self._shared.market)
@@ -142,7 +144,7 @@ class Connection(asyncio.Protocol):
             "raw_path": path,
             "query_string": query,
             "headers": headers,
-            "state": {"has_hung_up": self._has_hung_up, "is_counted": is_counted, "exchange": exchange},
+            "state": {"has_hung_up": self._has_hung_up, "key_hash": key_hash, "exchange": exchange},
             **self._addresses,
         }
         if self._is_closed:

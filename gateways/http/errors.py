@@ -36,7 +36,7 @@ def rejected(reason: RejectReason) -> HttpError:
 
 def key_revoked() -> HttpError:
     """Return the error for a key that was valid until recently."""
-    return HttpError(401, "wrong_key", "this API key has been revoked or changed")
+    return HttpError(*native.key_revoked())
 
 
 def venue_unreachable() -> HttpError:

@@ -11,7 +11,6 @@ from seriatim.client import Link
 from seriatim.errors import SeriatimError
 from seriatim.gateways.credentials.node_check import are_valid, name_credentials
 from seriatim.gateways.http.errors import HttpError, key_revoked, venue_unreachable
-from seriatim.gateways.http.key_probe import is_in_use
 from seriatim.gateways.http.trading_session import TradingSession
 
 REFUSAL_LIFE_S = 0.1
@@ -56,7 +55,7 @@ class LogonKeys:
             async with self._lock:
                 with suppress(SeriatimError):  # then the leader ends the logon
                     trader.credentials -= removed(trader)
-                    await is_in_use(trader.submit, "\0barrier")  # afterwards none of their commands can be resent
+                    await trader.is_in_use(b"", "barrier")  # afterwards none of their commands can be resent
                     await self._replace(trader, trader.credentials)
 
     async def _replace(self, trader: TradingSession, credentials: frozenset[bytes]) -> None:

@@ -19,6 +19,7 @@ from typing import Any, Self
 from seriatim._common.log import Log
 from seriatim._core.http_market import MarketGateway
 from seriatim.errors import ConfigError, SeriatimError
+from seriatim.gateways.http.auth import effective_scopes
 from seriatim.gateways.http.errors import HttpError
 from seriatim.gateways.http.keys import ApiKey, Scope
 from seriatim.gateways.http.settings import LISTEN, MARKET_LISTEN, HttpConfig
@@ -164,5 +165,4 @@ class MarketDataServer:
 
 
 def _reader_key_hashes(keys: tuple[ApiKey, ...]) -> list[bytes]:
-    readers = {Scope.READ, Scope.TRADE}
-    return [bytes.fromhex(key.hash) for key in keys if not readers.isdisjoint(key.scopes)]
+    return [bytes.fromhex(key.hash) for key in keys if Scope.READ in effective_scopes(key)]

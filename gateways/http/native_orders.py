@@ -2,9 +2,11 @@
 responses.
 """
 
+from collections.abc import Iterator
 from typing import NamedTuple
 
 import numpy as np
+from starlette.requests import Request
 
 from seriatim._core import http_orders as native
 from seriatim.engine import EventKind
@@ -14,9 +16,6 @@ from seriatim.schemas import OutcomeKind, RejectReason
 
 NUMBER_MAX = 2**64 - 1
 """The largest event number or order id."""
-
-Prepared = bytes | HttpError
-"""An order's encoded command, or the error that keeps it from being sent."""
 
 
 class CommandResult(NamedTuple):
@@ -35,6 +34,17 @@ class CommandResult(NamedTuple):
 
 
 Result = CommandResult | HttpError
+
+
+class JsonResult(NamedTuple):
+    """The response to an HTTP request."""
+
+    status: int
+    body: bytes
+
+
+Completion = JsonResult | Result
+"""The end of a batch."""
 
 
 def reject_reason(result: Result) -> RejectReason | None:
@@ -70,29 +80,20 @@ class OrderCodec(native.OrderCodec):
 class OrderTracker(native.OrderTracker):
     """An owner's orders, executions and positions."""
 
-    def new_orders(self, body: bytes, key: bytes | None) -> tuple[bytes, list[Prepared]]:
-        """Parse the body of POST /orders. Return the digest of a list (empty for a single order) and each order. An
-        invalid body yields one HttpError and no digest.
-        """
-        digest, orders = self.parse_orders(body, key)
-        return digest, list(map(_prepared, orders))
-
-    def variants(self, body: bytes, key: str) -> list[list[Prepared]]:
-        """For each order, return all that `new_orders` may have made of it at any time in the history of its symbol."""
-        return [list(map(_prepared, order)) for order in self.parse_variants(body, key.encode("latin-1"))]
-
-    def change(self, order_id: int, body: bytes | None, logic_version: int) -> bytes | None:
-        """Encode the replace that the body of a PATCH requests, or the cancel if there is no body. Return None if the
-        codec does not know the order's instrument yet. Raises HttpError.
-        """
-        if (parsed := self.parse_change(order_id, body, logic_version)) is None:
-            return None
-        if isinstance(command := _prepared(parsed), HttpError):
-            raise command
-        return command
+    def completions(self) -> Iterator[tuple[int, Completion]]:
+        """Take the application's batches that have ended, each with its id."""
+        for batch_id, response, problem, result in self.take_completed():
+            if response is not None:
+                yield batch_id, JsonResult(*response)
+            elif problem is not None:
+                yield batch_id, HttpError(*problem, retry_after_s=1.0 if problem[0] == 503 else 0.0)
+            elif result is not None:
+                yield batch_id, CommandResult(*result)
 
 
-def _prepared(parsed: bytes | tuple[int, str, str] | int) -> Prepared:
-    if isinstance(parsed, bytes):
-        return parsed
-    return HttpError(*parsed) if isinstance(parsed, tuple) else rejected(RejectReason(parsed))
+def idempotency_key(request: Request) -> bytes | None:
+    """Return the Idempotency-Key header, if there is one. Raises HttpError."""
+    key, problem = native.header_key([value for name, value in request.scope["headers"] if name == b"idempotency-key"])
+    if problem is not None:
+        raise HttpError(*problem)
+    return key

@@ -70,7 +70,6 @@ class GatewayReload:
         self._market_data.change_customer_keys(revoked, issued)
         for key_hash in revoked:
             self._auth.revoke_customer_key(key_hash)
-            self._venue.dispatcher.revoke_grant(bytes.fromhex(key_hash))
 
     def _follow(self) -> None:
         if (view := self._follower.view) == self._applied_view:  # replacing many keys stalls the loop

@@ -9,7 +9,6 @@ from pydantic import TypeAdapter
 
 from seriatim.gateways.http import schema
 from seriatim.gateways.http.errors import HttpError
-from seriatim.gateways.http.idempotency import KEY_LENGTH_MAX
 
 JSON = "application/json"
 CONTENT_TYPE = b"content-type", JSON.encode()
@@ -57,7 +56,7 @@ def documented(
                 "name": "Idempotency-Key",
                 "in": "header",
                 "description": "a string of your choice; retries with the same key are executed only once",
-                "schema": {"type": "string", "minLength": 1, "maxLength": KEY_LENGTH_MAX},
+                "schema": {"type": "string", "minLength": 1, "maxLength": schema.CLIENT_ORDER_ID_CHARACTERS_MAX},
             }
         ]
     # Given the model instead of a reference, FastAPI would build a validator for each status of each route.

@@ -132,7 +132,7 @@ async def _serve(
         if not await _run_startup_step(functools.partial(venue.load, keys), ended, retries=has_recorder):
             return
         tls = config.tls
-        auth = Authenticator(venue.directory.keys, venue.customer_keys)
+        auth = Authenticator(venue.directory.keys, venue.customer_keys, venue.dispatcher)
         app = make_app(config, venue, bodies, market_data, auth, reader=reader)
         metrics = RequestMetrics(app, counts, venue.dispatcher)
         venue.dispatcher.set_silence(config.silence_s)

@@ -10,16 +10,23 @@ from typing import Any
 import numpy as np
 
 from seriatim._common.limits import FIRST_GENERATION, IDS_PER_GENERATION
+from seriatim._core.http_orders import PreparedBatch
 from seriatim._core.http_server import Dispatcher
 from seriatim.client import LinkSession
 from seriatim.engine import EventKind
 from seriatim.errors import NoAnswer
 from seriatim.gateways.http.batches import Batch, Batches
 from seriatim.gateways.http.cancel_on_disconnect import CancelOnDisconnect
-from seriatim.gateways.http.errors import HttpError, history_changed, outcome_unknown, venue_busy
-from seriatim.gateways.http.key_probe import original_result
-from seriatim.gateways.http.keys import ApiKey
-from seriatim.gateways.http.native_orders import CommandResult, OrderCodec, OrderTracker, accepted
+from seriatim.gateways.http.errors import HttpError, history_changed, outcome_unknown, venue_busy, venue_unreachable
+from seriatim.gateways.http.native_orders import (
+    CommandResult,
+    JsonResult,
+    OrderCodec,
+    OrderTracker,
+    accepted,
+    reject_reason,
+)
+from seriatim.schemas import RejectReason
 
 COMMAND_TIMEOUT_S = 10.0
 TIMED_OUT_MAX = 10_000
@@ -27,26 +34,19 @@ TIMED_OUT_MAX = 10_000
 ResultCallback = Callable[[CommandResult | HttpError], None]
 
 
+FOLLOW_UPS = object()
+"""Stands for the commands that the results of a session's batches have called for."""
+
+
 class PendingCommand:
-    """A command, a batch, or the number of an earlier command to query, with the callback for its result."""
+    """A command, a batch, `FOLLOW_UPS`, or the number of an earlier command to query, with the callback for its result.
+    That of a batch or of follow-ups is called only if they cannot be sent.
+    """
 
-    __slots__ = ("key", "key_life_s", "message", "on_result", "submitted_at", "trader")
+    __slots__ = ("message", "on_result", "submitted_at", "trader")
 
-    def __init__(
-        self,
-        trader: "TradingSession",
-        message: Any,
-        key: str | None,
-        on_result: ResultCallback,
-        key_life_s: float | None,
-    ) -> None:
-        self.trader, self.message, self.key, self.on_result, self.key_life_s = (
-            trader,
-            message,
-            key,
-            on_result,
-            key_life_s,
-        )
+    def __init__(self, trader: "TradingSession", message: Any, on_result: ResultCallback) -> None:
+        self.trader, self.message, self.on_result = trader, message, on_result
         self.submitted_at = time.monotonic()
 
     def add_callback(self, on_result: ResultCallback) -> None:
@@ -95,7 +95,6 @@ class TradingSession:
         """True if it has sent a command since it was last checked for being idle."""
         self._waiters: list[asyncio.Future[None]] = []
         """Futures that wait for the next event."""
-        self._searches: set[asyncio.Task[None]] = set()
 
     @property
     def has_pending(self) -> bool:
@@ -111,10 +110,6 @@ class TradingSession:
     def needs_logon(self) -> bool:
         """True if the end of the logon would lose a command's result, or trigger cancel-on-disconnect."""
         return self.has_pending or None in self._timed_out.values() or self.cancel_on_disconnect.is_active
-
-    def route(self, key: ApiKey) -> tuple[bytes, int]:
-        """Return the dispatcher's name for a key that trades in this session."""
-        return bytes.fromhex(key.hash), self.slot
 
     def finish_replay(self) -> None:
         """Apply the buffered events, once the history has been replayed."""
@@ -142,40 +137,51 @@ class TradingSession:
                 pending.on_result(result)
             elif result.number in self._timed_out:
                 self._timed_out[result.number] = result
-        for number, order, key in self.orders.take_reused():
-            self._find_original(order.encode(), key.encode().decode("latin-1"), partial(self.batches.finish, number))
         self.batches.deliver()
         self.cancel_on_disconnect.confirm_logon()
         self._wake()
+        if self.orders.has_follow_ups:
+            self._enqueue(PendingCommand(self, FOLLOW_UPS, _on_error(self.batches.refuse_follow_ups)))
         return True
 
-    def submit(
-        self, message: Any, key: str | None = None, key_life_s: float | None = None
-    ) -> asyncio.Future[CommandResult | HttpError]:
-        """Send a command, and return a future for its result or HttpError."""
+    def submit(self, message: Any) -> asyncio.Future[CommandResult | HttpError]:
+        """Send a command without an idempotency key, and return a future for its result or HttpError."""
         future: asyncio.Future[CommandResult | HttpError] = asyncio.get_running_loop().create_future()
 
         def on_result(result: CommandResult | HttpError) -> None:
             if not future.done():  # it may be cancelled
                 future.set_result(result)
 
-        self.submit_with_callback(message, key, on_result, key_life_s)
+        self._enqueue(PendingCommand(self, message, on_result))
         return future
 
-    def submit_with_callback(
-        self, message: Any, key: str | None, on_result: ResultCallback, key_life_s: float | None = None
-    ) -> None:
-        """Send a command, and call `on_result` once with its result or HttpError."""
-        self._enqueue(PendingCommand(self, message, key, on_result, key_life_s))
+    def submit_batch(self, batch: Batch) -> None:
+        """Send as many of a batch's commands as the link takes, or refuse them if the venue is unreachable."""
+        self._enqueue(PendingCommand(self, batch, _on_error(partial(self.batches.refuse, batch))))
 
-    def _find_original(self, order: bytes, key: str, on_result: ResultCallback) -> None:
-        """Call `on_result` with the original result of an order, given as JSON, whose key is in use."""
+    async def run_request(self, prepared: PreparedBatch) -> JsonResult:
+        """Send the batch of an HTTP request, and return its response. Raises HttpError."""
+        response = await self._run(prepared)
+        assert isinstance(response, JsonResult)
+        return response
 
-        async def search() -> None:
-            on_result(await original_result(self.submit, self.orders.variants(order, key)[0], key))
+    async def run_command(self, prepared: PreparedBatch) -> CommandResult:
+        """Send a batch of one command, and return its result, even if it was rejected. Raises HttpError."""
+        result = await self._run(prepared)
+        assert isinstance(result, CommandResult)
+        return result
 
-        self._searches.add(task := asyncio.create_task(search()))
-        task.add_done_callback(self._searches.discard)
+    async def is_in_use(self, key: bytes, scope: str) -> bool:
+        """Return True if the log has a command under this idempotency key. Raises HttpError."""
+        return reject_reason(await self.run_command(PreparedBatch.probe(key, scope))) is RejectReason.KEY_REUSED
+
+    async def _run(self, prepared: PreparedBatch) -> JsonResult | CommandResult:
+        batch, future = self.batches.open(prepared)
+        if not future.done():
+            self.submit_batch(batch)
+        if isinstance(completion := await future, HttpError):
+            raise completion
+        return completion
 
     async def _execute(self, command: object) -> CommandResult:
         return accepted(await self.submit(command))
@@ -209,6 +215,9 @@ class TradingSession:
         if isinstance(pending.message, Batch):
             self.batches.send(pending.message)
             return
+        if pending.message is FOLLOW_UPS:
+            self.batches.send_follow_ups()
+            return
         if isinstance(pending.message, int):
             if (earlier := self._in_flight.get(pending.message)) is not None:
                 earlier.add_callback(pending.on_result)
@@ -218,13 +227,11 @@ class TradingSession:
                 pending.on_result(HttpError(404, "unknown_command", "you have not sent a command with this number"))
             return
         try:
-            number = self.session.submit(pending.message, key=pending.key, key_life_s=pending.key_life_s)
+            number = self.session.submit(pending.message)
         except NoAnswer:
             pending.on_result(venue_busy())
             return
         self._in_flight[number] = pending
-        if isinstance(pending.message, bytes):
-            self.orders.record_command(number, pending.message)
 
     def expire_pending(self) -> None:
         """Fail the commands that have timed out."""
@@ -248,6 +255,7 @@ class TradingSession:
         for number, pending in self._in_flight.items():
             pending.on_result(outcome_unknown(self._outcome_base + number, self.session.epoch))
         self._in_flight.clear()
+        self.batches.refuse_follow_ups(venue_unreachable())
         self.batches.expire(0.0, self._time_out)
         self.cancel_on_disconnect.stop()
         self.logged_off.set()
@@ -270,3 +278,11 @@ class TradingSession:
         for waiter in waiters:
             if not waiter.done():
                 waiter.set_result(None)
+
+
+def _on_error(refuse: Callable[[HttpError], None]) -> ResultCallback:
+    def on_result(error: CommandResult | HttpError) -> None:
+        assert isinstance(error, HttpError)
+        refuse(error)
+
+    return on_result

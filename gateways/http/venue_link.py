@@ -344,10 +344,10 @@ class VenueLink:
         return trader
 
     def grant(self, caller: KeyHolder) -> None:
-        """Let a key's orders bypass the application until the next reload, if it may trade on its owner's logon."""
+        """Let a key's orders bypass the application until the next reload, if its owner's logon has admitted it."""
         trader = self.logged_on(caller.owner)
-        if trader and caller.may_trade and caller.credential in trader.credentials and not caller.revoked.is_set():
-            self.dispatcher.grant(trader.route(caller.key), caller.throttles)
+        if trader and caller.credential in trader.credentials and not caller.revoked.is_set():
+            self.dispatcher.grant((caller.key_hash, trader.slot))
 
     async def check_key(self, caller: KeyHolder) -> None:
         """Raise HttpError if the leader has revoked a key before this gateway has learned of it."""

@@ -17,7 +17,6 @@ from seriatim.gateways.http.batches import Batch
 from seriatim.gateways.http.errors import HttpError, venue_busy, venue_unreachable
 from seriatim.gateways.http.exchanges import SocketExchange
 from seriatim.gateways.http.keys import Scope
-from seriatim.gateways.http.native_orders import Result
 from seriatim.gateways.http.routes.private_socket import accepted_socket, authorize, serve
 from seriatim.gateways.http.trading_session import COMMAND_TIMEOUT_S, TradingSession
 from seriatim.gateways.http.venue_link import VenueLink
@@ -56,7 +55,7 @@ class _OrderEntry:
         """Send the greeting, and then each message's commands, without waiting for their results."""
         with suppress(WebSocketDisconnect):  # the requests before its close still count
             await self._socket.send_text('{"ready":true}')
-        self._venue.dispatcher.set_route(self._exchange.client, self._trader.route(self._caller.key))
+        self._venue.dispatcher.set_route(self._exchange.client, (self._caller.key_hash, self._trader.slot))
         try:
             while (message := await self._socket.receive())["type"] != "websocket.disconnect":
                 if (batch := await self._batch_of(message)) is None:
@@ -92,16 +91,14 @@ class _OrderEntry:
     def _parse(self, text: str, *, is_final: bool) -> Batch | None:
         if (trader := self._trader).is_logged_off:
             return None
-        return trader.batches.open(self._exchange.client, text, trader.session.logic_version, is_final=is_final)
+        prepared = trader.orders.prepare_message(text, trader.session.logic_version)
+        if prepared.lacks_instrument and not is_final:
+            return None
+        return trader.batches.open_for_client(prepared, self._exchange.client)
 
     async def _send(self, batch: Batch) -> None:
         """Pass the commands to the link, and wait while its window is full."""
-
-        def on_error(error: Result) -> None:
-            assert isinstance(error, HttpError)
-            self._trader.batches.refuse(batch, error)
-
-        if batch.order_count and self._caller.is_limited:
+        if batch.order_count:
             try:
                 self._caller.take_request()
                 self._caller.take_orders(batch.order_count)
@@ -111,7 +108,7 @@ class _OrderEntry:
         while True:
             self._caller.check_not_revoked()
             batch.attempted.clear()
-            self._trader.submit_with_callback(batch, None, on_error)
+            self._trader.submit_batch(batch)
             await batch.attempted.wait()
             if not batch.has_unsent or time.monotonic() > deadline:
                 return

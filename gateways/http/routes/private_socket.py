@@ -9,8 +9,9 @@ from typing import Any
 
 from fastapi import WebSocket, WebSocketDisconnect
 
+from seriatim._core.http_server import message_key
 from seriatim.errors import SeriatimError
-from seriatim.gateways.http.auth import Authenticator, KeyHolder, secret_of
+from seriatim.gateways.http.auth import Authenticator, KeyHolder
 from seriatim.gateways.http.cancel_on_disconnect import GRACE_MAX_S
 from seriatim.gateways.http.errors import HttpError
 from seriatim.gateways.http.keys import Scope
@@ -58,15 +59,16 @@ async def authorize(socket: WebSocket, auth: Authenticator, scope: Scope, *param
         raise _InvalidParameter(422, "invalid_request", problem)
     scope = Scope.TRADE if GRACE in socket.query_params else scope
     if "authorization" in socket.headers:
-        await auth.look_up(secret_of(socket), must_be_current=True)
+        await auth.look_up(socket, must_be_current=True)
         return auth.authorize(socket, scope)
     try:
         first_message = json.loads(await asyncio.wait_for(socket.receive_text(), KEY_TIMEOUT_S))
         secret = str(first_message["key"])
     except (TimeoutError, ValueError, KeyError, TypeError, RecursionError):
         raise HttpError(401, "no_key", "the first message must contain the key") from None
-    await auth.look_up(secret, must_be_current=True)
-    caller = auth.authorize_key(socket, secret, scope)
+    socket.state.key_hash = message_key(secret.encode(errors="replace").decode()) if secret else None
+    await auth.look_up(socket, must_be_current=True)
+    caller = auth.authorize(socket, scope)
     if len(first_message) > 1:
         raise HttpError(422, "invalid_request", "the first message must contain only the key")
     return caller

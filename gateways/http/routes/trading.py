@@ -1,7 +1,8 @@
 """Trading routes: orders, executions, positions and outcomes.
 
-Most orders, changes and cancels bypass these handlers (`src/trading/http_request.rs`). They get a key's first request,
-and those that must wait, are refused by the gateway, or come from a browser.
+Most orders, changes and cancels bypass these handlers. They get a key's first request, and those that must wait, are
+refused by the gateway, or come from a browser. Either way the native core prepares and executes the request
+(`src/trading/http_request.rs`); a handler only adds the waits.
 
 The native core parses the bodies (`src/trading/body.rs`); `schema.py` only describes them for OpenAPI.
 """
@@ -12,17 +13,17 @@ from typing import Annotated, Any
 from fastapi import APIRouter, Path, Query, Request, Response
 from pydantic import Field
 
+from seriatim._core.http_orders import PreparedBatch
 from seriatim.engine import Side
-from seriatim.gateways.http import idempotency, mass_cancel, resume, schema
+from seriatim.gateways.http import mass_cancel, resume, schema
 from seriatim.gateways.http.auth import Authenticator, KeyHolder
 from seriatim.gateways.http.body import BodyReader
 from seriatim.gateways.http.cancel_on_disconnect import ARMED
 from seriatim.gateways.http.errors import HttpError, symbol_unverified
-from seriatim.gateways.http.idempotency import key_of
 from seriatim.gateways.http.keys import Scope
-from seriatim.gateways.http.native_orders import NUMBER_MAX, Result, accepted, reject_reason
+from seriatim.gateways.http.native_orders import NUMBER_MAX, idempotency_key, reject_reason
 from seriatim.gateways.http.positions import positions_of
-from seriatim.gateways.http.responses import JsonResponse, documented, to_json
+from seriatim.gateways.http.responses import JsonResponse, documented
 from seriatim.gateways.http.session_loader import SessionView
 from seriatim.gateways.http.session_reader import SessionReader
 from seriatim.gateways.http.trading_session import TradingSession
@@ -33,14 +34,6 @@ CommandNumber = Annotated[int, Path(ge=1, lt=1 << 63)]
 LogonNumber = Annotated[int, Query(ge=0)]
 CursorText = Annotated[str, Query(pattern=f"^({resume.CURSOR.pattern})?$")]
 OrderList = Annotated[list[schema.NewOrder], Field(min_length=1, max_length=schema.ORDERS_MAX)]
-
-
-def idempotency_key(request: Request) -> bytes | None:
-    """Return the Idempotency-Key header, if there is one. Raises HttpError."""
-    values = {value for name, value in request.scope["headers"] if name == b"idempotency-key"}
-    if len(values) > 1:
-        raise HttpError(422, "invalid_request", "a request may have only one Idempotency-Key")
-    return values.pop() if values else None
 
 
 class TradingRoutes:
@@ -70,23 +63,20 @@ class TradingRoutes:
         With an Idempotency-Key nothing is executed twice: for a day, a retry gets the original response, from any
         gateway and after any crash.
         """
-        caller = self._auth.authorize_order(request)
+        caller = self._auth.authorize(request, Scope.TRADE)
         trader = await self._venue.trader(caller, request)
-        body, raw_key = await self._bodies.read(request), idempotency_key(request)
-        key = key_of(raw_key)
-        digest, orders = trader.orders.new_orders(body, raw_key)
-        is_verified = True
-        if any(isinstance(order, HttpError) and order.code == "unknown_instrument" for order in orders):
+        body, keys = await self._bodies.read(request), (caller.key_hash, idempotency_key(request))
+        prepare = partial(trader.orders.prepare_request, keys, None, body, trader.session.logic_version)
+        prepared, is_verified = prepare(), True
+        if _lacks_instrument(prepared):
             is_verified = await self._venue.instruments.look_up()
-            digest, orders = trader.orders.new_orders(body, raw_key)
-        if not digest and isinstance(orders[0], HttpError) and not idempotency.was_valid(trader, body, key):
-            raise orders[0] if is_verified else symbol_unverified()
+            prepared = prepare()
+        if not isinstance(prepared, PreparedBatch):
+            raise HttpError(*prepared) if prepared and is_verified else symbol_unverified()
         await self._venue.ensure_reachable()
-        caller.take_orders(0 if request.state.is_counted else len(orders))
-        results = await idempotency.place_all(trader, body, orders, digest, key)
-        if not digest:
-            return JsonResponse(self._entered_order(trader, results[0]), 201)
-        return JsonResponse(b"[%b]" % b",".join(self._outcome(trader, result) for result in results), 201)
+        caller.take_orders(prepared.order_count)
+        response = await trader.run_request(prepared)
+        return JsonResponse(response.body, response.status)
 
     async def live_orders(self, request: Request, query: Annotated[schema.OrderFilter, Query()]) -> Response:
         """List your live orders, oldest first: all, or those that match every filter."""
@@ -110,16 +100,16 @@ class TradingRoutes:
         """Change the price, the quantity or both of a live order. It keeps its time priority if the price is unchanged
         and the quantity does not rise.
         """
-        caller = self._auth.authorize_order(request)
+        caller = self._auth.authorize(request, Scope.TRADE)
         trader = await self._venue.trader(caller, request)
         body = await self._bodies.read(request)
-        caller.take_orders(0 if request.state.is_counted else 1)
+        caller.take_orders(1)
         return await self._change(request, caller, trader, order_id, body)
 
     async def cancel_orders(self, request: Request, query: Annotated[schema.CancelFilter, Query()]) -> Response:
         """Cancel all your orders, or those that match every filter. No rate limit applies."""
         trader = await self._venue.trader(self._auth.authorize_cancel(request), request)
-        key = key_of(idempotency_key(request))
+        key = idempotency_key(request)
         if query.client_order_id is None:
             count = await mass_cancel.cancel_all(self._venue, trader, query.instrument, key)
         else:
@@ -174,34 +164,22 @@ class TradingRoutes:
         self, request: Request, caller: KeyHolder, trader: TradingSession, order_id: int, body: bytes | None
     ) -> JsonResponse:
         """Replace an order according to `body`, or cancel it if `body` is None."""
-        key = key_of(idempotency_key(request))
+        keys = caller.key_hash, idempotency_key(request)
         if not 0 < order_id <= NUMBER_MAX:
             raise unknown_order(order_id)
-        command = await self._venue.instruments.with_terms(
-            lambda: trader.orders.change(order_id, body, trader.session.logic_version)
+        prepared = await self._venue.instruments.with_terms(
+            lambda: trader.orders.prepare_request(keys, order_id, body, trader.session.logic_version)
         )
+        if not isinstance(prepared, PreparedBatch):
+            raise HttpError(*prepared)
         caller.check_not_revoked()
-        key = idempotency.scoped(key, f"{request.method} {order_id}")
-        if body is None:
-            accepted(await idempotency.cancel(trader, command, key))
-        else:
-            variants = partial(trader.orders.replaces_before_busts, order_id, body)
-            accepted(await idempotency.replace(trader, command, key, variants))
-        return await self._current_order(trader, order_id)
-
-    def _outcome(self, trader: TradingSession, result: Result) -> bytes:
-        """Encode the `schema.Outcome` of one order of a list."""
         try:
-            return b'{"status":201,"order":%b}' % self._entered_order(trader, result)
+            response = await trader.run_request(prepared)
         except HttpError as error:
-            return to_json({"status": error.status, "problem": error.problem()}).encode()
-
-    def _entered_order(self, trader: TradingSession, result: Result) -> bytes:
-        """Encode the order that a result refers to, as it was after entry. Raises HttpError if there is none."""
-        order_id = accepted(result).order_id
-        if text := trader.orders.entered_order(order_id):
-            return text
-        raise HttpError(409, "done_before", f"already executed for order {order_id}, whose details are no longer kept")
+            if error.code != "done_before":
+                raise
+            return await self._current_order(trader, order_id)  # the order, or its instrument, was not known
+        return JsonResponse(response.body, response.status)
 
     async def _current_order(self, view: SessionView, order_id: int) -> JsonResponse:
         """Respond with an order's current state. Raises HttpError if there is no such order."""
@@ -210,6 +188,12 @@ class TradingRoutes:
         ):
             return JsonResponse(text)
         raise unknown_order(order_id)
+
+
+def _lacks_instrument(prepared: PreparedBatch | tuple[int, str, str] | None) -> bool:
+    if isinstance(prepared, PreparedBatch):
+        return prepared.lacks_instrument
+    return prepared is None or prepared[1] == "unknown_instrument"
 
 
 def unknown_order(order_id: int) -> HttpError:

@@ -1,6 +1,7 @@
 //! The pure core of the HTTP gateway: order entry ([`trading`]) and market data ([`market`]).
 #![forbid(unsafe_code)]
 
+pub mod auth;
 mod json;
 pub mod limits;
 pub mod market;

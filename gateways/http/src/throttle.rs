@@ -3,6 +3,7 @@
 const SECOND_NS: i64 = 1_000_000_000;
 
 /// A token bucket whose burst size equals its rate per second.
+#[derive(Clone, Copy)]
 pub struct Throttle {
     interval_ns: i64,
     /// Theoretical arrival time of the next token, as in GCRA: when it would be due if all were evenly spaced.
@@ -16,7 +17,7 @@ impl Throttle {
     }
 
     /// Returns the time until `count` tokens are available.
-    pub fn wait_ns(&self, count: u32, now_ns: i64) -> i64 {
+    fn wait_ns(&self, count: u32, now_ns: i64) -> i64 {
         (self.after(count, now_ns) - now_ns - SECOND_NS).max(0)
     }
 

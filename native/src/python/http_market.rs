@@ -7,15 +7,14 @@ use super::certificates::replace_tls;
 use super::error::exception;
 use super::marketdata::Books;
 use super::waiter::Waiter;
-use gateways_io::acceptor::{Acceptor, MARKET_DATA_IDS};
 use gateways_io::tls::{Pems, ServerTls};
 use http_io::ClientPolicy;
-use http_io::agent::{AgentShared, WebSocketAgent};
+use http_io::agent::WebSocketAgent;
 use http_io::drops::DropSummary;
+use http_io::market_port::MarketPort;
 use http_io::public_clients::PublicLimits;
 use load::websocket::{WebSocketLoad, WebSocketTotals};
 use marketdata::HistorySnapshot;
-use mio::Waker;
 use pyo3::exceptions::PyKeyError;
 use pyo3::prelude::*;
 use std::net::TcpListener;
@@ -23,7 +22,7 @@ use std::os::fd::{FromRawFd, RawFd};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
-use web::market::query::{MarketQuery, run_query, tickers};
+use web::market::query::MarketQuery;
 
 /// A query's JSON response, or `None` while market data are unavailable.
 type Response = PyResult<Option<Vec<u8>>>;
@@ -34,20 +33,13 @@ unsafe impl Send for Exclusive<WebSocketAgent> {}
 #[pyclass(frozen, module = "seriatim._core.http_market")]
 pub struct MarketGateway {
     agent: Shared<Exclusive<WebSocketAgent>>,
-    shared: Arc<AgentShared>,
+    port: MarketPort,
     tls: Option<Arc<ServerTls>>,
-    waker: Waker,
 }
 
 impl MarketGateway {
-    fn wake(&self) {
-        self.waker.wake().ok(); // a write to an open eventfd does not fail
-    }
-
     fn query(&self, py: Python<'_>, symbol: &[u8], query: MarketQuery) -> Response {
-        let found = detached(py, || {
-            Ok(self.shared.source.read(|view, _| query.is_ready(symbol, view).then(|| run_query(query, symbol, view))))
-        })?;
+        let found = detached(py, || Ok(self.port.query(symbol, query)))?;
         found.map(|text| text.ok_or_else(|| PyKeyError::new_err(symbol.to_vec()))).transpose()
     }
 }
@@ -65,10 +57,9 @@ impl MarketGateway {
         public: Option<(usize, usize)>,
     ) -> PyResult<Self> {
         // SAFETY: Python has detached the descriptor from its socket object.
-        let listeners = Vec::from_iter(listener.map(|fd| unsafe { TcpListener::from_raw_fd(fd) }));
+        let listener = listener.map(|fd| unsafe { TcpListener::from_raw_fd(fd) });
         let build = || {
             let tls = tls.as_ref().map(ServerTls::new).transpose()?;
-            let acceptor = Acceptor::new(listeners, tls.clone(), MARKET_DATA_IDS)?;
             let public = public.map(|(total, per_address)| PublicLimits { total, per_address });
             let policy = ClientPolicy {
                 keys: key_hashes.into_iter().collect(),
@@ -76,9 +67,8 @@ impl MarketGateway {
                 per_second,
                 public,
             };
-            let (shared, waker) = (Arc::<AgentShared>::default(), acceptor.waker()?);
-            let agent = Shared::new(Exclusive::new(WebSocketAgent::new(acceptor, policy, Arc::clone(&shared))));
-            Ok(Self { agent, shared, tls, waker })
+            let (port, agent) = MarketPort::open(listener, tls.clone(), policy)?;
+            Ok(Self { agent: Shared::new(Exclusive::new(agent)), port, tls })
         };
         py.detach(|| catch_panic(build)).map_err(|error| exception("ConfigError", (error.message,)))
     }
@@ -89,17 +79,15 @@ impl MarketGateway {
     }
 
     fn replace_keys(&self, py: Python<'_>, key_hashes: Vec<[u8; 32]>) {
-        py.detach(|| self.shared.keys.send(key_hashes.into_iter().collect(), Duration::ZERO));
-        self.wake();
+        py.detach(|| self.port.replace_keys(key_hashes));
     }
 
     fn change_customer_keys(&self, py: Python<'_>, changes: Vec<([u8; 32], bool)>) {
-        py.detach(|| self.shared.customer_keys.append(changes));
-        self.wake();
+        py.detach(|| self.port.change_customer_keys(changes));
     }
 
     fn take_new_client(&self) -> bool {
-        self.shared.has_new_client.swap(false, Ordering::Relaxed)
+        self.port.shared.has_new_client.swap(false, Ordering::Relaxed)
     }
 
     fn replace_tls(&self, py: Python<'_>, pems: Pems) -> PyResult<()> {
@@ -107,46 +95,42 @@ impl MarketGateway {
     }
 
     fn stop(&self) {
-        self.shared.is_stopping.store(true, Ordering::Release);
-        self.wake();
+        self.port.stop();
     }
 
     fn set_books(&self, py: Python<'_>, books: &Books) -> PyResult<()> {
         detached(py, || {
-            self.shared.source.set_books(Arc::clone(&books.0));
-            self.wake();
+            self.port.shared.source.set_books(Arc::clone(&books.0));
+            self.port.wake();
             Ok(())
         })
     }
 
     fn books_changed(&self, py: Python<'_>) -> PyResult<()> {
         detached(py, || {
-            self.shared.source.read(|_, _| ());
-            if self.shared.clients.load(Ordering::Relaxed) > 0 {
-                self.wake();
-            }
+            self.port.books_changed();
             Ok(())
         })
     }
 
     fn needs_history(&self, py: Python<'_>) -> PyResult<bool> {
-        detached(py, || Ok(self.shared.source.read(|view, _| view.cache.needs_history())))
+        detached(py, || Ok(self.port.shared.source.read(|view, _| view.cache.needs_history())))
     }
 
     fn load_history(&self, py: Python<'_>, snapshot: Buffer<'_, u8>) -> PyResult<()> {
         let snapshot = &*snapshot;
         detached(py, || {
-            self.shared.source.load_history(HistorySnapshot::load(snapshot)?);
+            self.port.shared.source.load_history(HistorySnapshot::load(snapshot)?);
             Ok(())
         })
     }
 
     fn subscriber_counts(&self) -> (u64, u64) {
-        (self.shared.clients.load(Ordering::Relaxed), self.shared.slow_consumers.load(Ordering::Relaxed))
+        (self.port.shared.clients.load(Ordering::Relaxed), self.port.shared.slow_consumers.load(Ordering::Relaxed))
     }
 
     fn take_drops(&self) -> Vec<DropSummary> {
-        self.shared.drops.try_lock().map(|mut drops| drops.take()).unwrap_or_default()
+        self.port.shared.drops.try_lock().map(|mut drops| drops.take()).unwrap_or_default()
     }
 
     fn book(&self, py: Python<'_>, symbol: &[u8], depth: usize) -> Response {
@@ -162,7 +146,7 @@ impl MarketGateway {
     }
 
     fn tickers(&self, py: Python<'_>) -> Response {
-        detached(py, || Ok(self.shared.source.read(|view, _| view.cache.is_current().then(|| tickers(view)))))
+        detached(py, || Ok(self.port.tickers()))
     }
 
     fn statistics(&self, py: Python<'_>, symbol: &[u8]) -> Response {

@@ -1,13 +1,16 @@
 //! `seriatim._core.http_orders`: order entry over HTTP. Calls for a single order are short, and keep the GIL.
 
+mod batch;
 mod history;
 
 use super::buffer::Buffer;
-use super::call::{Exclusive, catch_panic};
-use engine::command::OrderMinimums;
+use super::call::catch_panic;
+use batch::PreparedBatch;
+use engine::command::{Decimal, OrderMinimums};
 use engine::rows::EventRow;
 use gateways::instruments::{Instruments, symbol};
-use pyo3::exceptions::PyRuntimeError;
+use http_io::dispatcher::SessionOrders;
+use pyo3::exceptions::{PyRuntimeError, PyValueError};
 use pyo3::prelude::*;
 use recorder::checkpoint::SessionCheckpoint;
 use recorder::instrument_rows::RowWithMinimums;
@@ -15,13 +18,17 @@ use sequencer::event_log::session_commands::bodies;
 use sequencer_io::clock::steady_ns;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
+use web::auth::KeyHash;
 use web::trading::account::{self, AccountQuery, QueryError};
-use web::trading::batches::{Batch, BatchId, Batches, ClientId, Rejects};
-use web::trading::body::{Body, digest};
-use web::trading::commands::{self, NewOrderCommand, NotSent};
+use web::trading::batch::{Batch, Completion};
+use web::trading::batches::{BatchId, Batches, ClientId};
+use web::trading::codec::Codec;
+use web::trading::commands::NotSent;
+use web::trading::http_request::{Action, OrderHead};
 use web::trading::order_filter::OrderFilter;
-use web::trading::orders;
+use web::trading::orders::{self, CommandResult};
+use web::trading::positions::{Position, positions};
 use web::trading::problem::Problem;
 use web::trading::timeline::ResumePoint;
 
@@ -41,24 +48,26 @@ fn response(result: Result<Vec<u8>, QueryError>) -> Option<Vec<u8>> {
     }
 }
 
-/// An order's command, or why it is not sent.
+/// A request's batch, or why nothing is sent.
 #[derive(IntoPyObject)]
 enum Prepared {
-    Command(Vec<u8>),
-    /// HTTP status, code and message.
-    Problem(u16, String, String),
-    /// A `RejectReason`.
-    Rejected(u8),
+    Batch(PreparedBatch),
+    Refused(ProblemFields),
 }
 
-impl From<Problem> for Prepared {
-    fn from(problem: Problem) -> Self {
-        Self::Problem(problem.status, problem.code, problem.message)
-    }
+/// The fields of a [`CommandResult`].
+type ResultFields = (u64, u64, u64, u8, u8, u8, u64);
+
+pub(super) fn result_fields(results: Vec<CommandResult>) -> Vec<ResultFields> {
+    results.into_iter().map(fields_of).collect()
 }
 
-/// The fields of a [`orders::CommandResult`].
-pub(super) type ResultFields = (u64, u64, u64, u8, u8, u8, u64);
+fn fields_of(CommandResult { number, order_id, cancelled, kind, outcome, reason, seq }: CommandResult) -> ResultFields {
+    (number, order_id, cancelled, kind, outcome, reason, seq)
+}
+
+/// A batch's id and its [`Completion`], of which one part is set.
+type CompletionFields = (BatchId, Option<(u16, Vec<u8>)>, Option<ProblemFields>, Option<ResultFields>);
 
 /// The fields of a [`ResumePoint`].
 type PointFields = (u64, Option<i64>);
@@ -68,7 +77,11 @@ fn resume_point((number, time_ns): PointFields) -> ResumePoint {
 }
 
 /// The fields of a [`Problem`].
-type ProblemFields = (u16, String, String);
+pub(super) type ProblemFields = (u16, String, String);
+
+pub(super) fn problem_fields(Problem { status, code, message }: Problem) -> ProblemFields {
+    (status, code, message)
+}
 
 fn to_problem((status, code, message): ProblemFields) -> Problem {
     Problem { status, code, message }
@@ -76,6 +89,10 @@ fn to_problem((status, code, message): ProblemFields) -> Problem {
 
 /// The mantissa and the exponent of a tick or lot size.
 type SizeFields = (i64, i8);
+
+fn size_fields(sizes: [Decimal; 2]) -> [SizeFields; 2] {
+    sizes.map(|size| (size.mantissa, size.exponent))
+}
 
 /// An instrument's symbol, id, tick size, lot size and order minimums.
 type ListedFields<'a> = (Cow<'a, str>, u32, SizeFields, SizeFields, [i64; 2]);
@@ -87,10 +104,7 @@ type PositionFields =
 /// The instrument table, and the response to each reject.
 #[derive(Default)]
 #[pyclass(subclass, module = "seriatim._core.http_orders")]
-pub struct OrderCodec {
-    pub(super) instruments: Instruments,
-    rejects: Rejects,
-}
+pub struct OrderCodec(pub(super) Codec);
 
 #[pymethods]
 impl OrderCodec {
@@ -100,38 +114,38 @@ impl OrderCodec {
     }
 
     fn update(&mut self, rows: Buffer<'_, RowWithMinimums>) -> PyResult<()> {
-        checked(|| self.instruments.update(&rows))
+        checked(|| self.0.instruments.update(&rows))
     }
 
     fn clear(&mut self) {
-        self.instruments = Instruments::default();
+        self.0.instruments = Instruments::default();
     }
 
     fn set_rejects(&mut self, problems: BTreeMap<u8, ProblemFields>) {
-        self.rejects = problems.into_iter().map(|(reason, fields)| (reason, to_problem(fields))).collect();
+        self.0.rejects = problems.into_iter().map(|(reason, fields)| (reason, to_problem(fields))).collect();
     }
 
     fn find(&self, symbol: &str) -> Option<u32> {
-        self.instruments.find(symbol.as_bytes()).map(|terms| terms.id)
+        self.0.instruments.find(symbol.as_bytes()).map(|terms| terms.id)
     }
 
     fn find_all(&self, symbol: &str) -> Vec<u32> {
-        self.instruments.find_all(symbol.as_bytes()).map(|terms| terms.id).collect()
+        self.0.instruments.find_all(symbol.as_bytes()).map(|terms| terms.id).collect()
     }
 
     fn ids_named(&self, symbol: &str) -> Vec<u32> {
-        self.instruments.ids_named(symbol.as_bytes())
+        self.0.instruments.ids_named(symbol.as_bytes())
     }
 
     fn symbol_of(&self, instrument: u32) -> Option<Cow<'_, str>> {
-        self.instruments.get(instrument).map(|terms| String::from_utf8_lossy(symbol(terms)))
+        self.0.instruments.get(instrument).map(|terms| String::from_utf8_lossy(symbol(terms)))
     }
 
     fn listed(&self) -> Vec<ListedFields<'_>> {
-        let listed = self.instruments.all().map(|terms| {
+        let listed = self.0.instruments.all().map(|terms| {
             let OrderMinimums { quantity, value } =
-                *self.instruments.minimums.get(&terms.id).unwrap_or(&OrderMinimums::NONE);
-            let [tick, lot] = [terms.tick_size, terms.lot_size].map(|size| (size.mantissa, size.exponent));
+                *self.0.instruments.minimums.get(&terms.id).unwrap_or(&OrderMinimums::NONE);
+            let [tick, lot] = size_fields([terms.tick_size, terms.lot_size]);
             (
                 String::from_utf8_lossy(symbol(terms)),
                 terms.id,
@@ -144,51 +158,25 @@ impl OrderCodec {
     }
 
     fn first_unlinked(&self) -> Option<u32> {
-        self.instruments.lineages().unlinked().first().copied()
+        self.0.instruments.lineages().unlinked().first().copied()
     }
 }
-
-// SAFETY: the tracker holds every clone of its reference-counted ids, so they change threads together.
-unsafe impl Send for Exclusive<orders::OrderTracker> {}
 
 /// One owner's orders, executions and positions.
 #[pyclass(frozen, subclass, module = "seriatim._core.http_orders")]
 pub struct OrderTracker {
-    pub(super) orders: Exclusive<orders::OrderTracker>,
-    batches: Mutex<Batches>,
+    pub(super) orders: Arc<SessionOrders>,
     codec: Py<OrderCodec>,
 }
 
 impl OrderTracker {
-    pub(super) fn batches(&self) -> MutexGuard<'_, Batches> {
-        self.batches.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Applies events, and returns the results that belong to no batch, or `None` if events were missed.
-    pub(super) fn apply(&self, events: &[EventRow], codec: &OrderCodec) -> PyResult<Option<Vec<ResultFields>>> {
-        let mut results = Vec::new();
-        let is_complete = checked(|| {
-            let (mut batches, mut orders) = (self.batches(), self.orders.lock());
-            orders.holdings.settle(codec.instruments.lineages());
-            events.chunks(1).all(|event| {
-                let earlier = results.len();
-                let is_complete = orders.on_events(event, &mut results);
-                if let Some(result) = results.get(earlier)
-                    && batches.on_result(result, &orders, &codec.instruments, &codec.rejects)
-                {
-                    results.pop();
-                }
-                is_complete
-            })
-        })?;
-        let fields = |orders::CommandResult { number, order_id, cancelled, kind, outcome, reason, seq }| {
-            (number, order_id, cancelled, kind, outcome, reason, seq)
-        };
-        Ok(is_complete.then(|| results.into_iter().map(fields).collect()))
-    }
-
-    pub(super) fn parse_message(&self, message: &str, codec: &OrderCodec, logic_version: u32) -> Batch {
-        Batch::parse(message, &mut self.orders.lock(), &codec.instruments, &codec.rejects, logic_version)
+    fn with_batches(
+        &self,
+        py: Python<'_>,
+        call: impl FnOnce(&mut Batches, &orders::OrderTracker, &Codec),
+    ) -> PyResult<()> {
+        let codec = self.codec.try_borrow(py)?;
+        checked(|| call(&mut self.orders.batches(), &self.orders.tracker(), &codec.0))
     }
 
     /// Runs `read` without the GIL, since its time grows with the number of orders.
@@ -197,17 +185,17 @@ impl OrderTracker {
         py: Python<'_>,
         read: impl FnOnce(&mut orders::OrderTracker, &Instruments) -> T + Send,
     ) -> PyResult<T> {
-        let (orders, instruments) = (&self.orders, &self.codec.try_borrow(py)?.instruments);
-        py.detach(|| checked(|| read(&mut orders.lock(), instruments)))
+        let (orders, instruments) = (&self.orders, &self.codec.try_borrow(py)?.0.instruments);
+        py.detach(|| checked(|| read(&mut orders.tracker(), instruments)))
+    }
+
+    fn find(&self, py: Python<'_>, query: AccountQuery) -> Response {
+        let instruments = &self.codec.try_borrow(py)?.0.instruments;
+        checked(|| response(account::run_query(query, &self.orders.tracker(), instruments)))
     }
 
     fn list(&self, py: Python<'_>, query: AccountQuery) -> Response {
         self.read(py, |orders, instruments| response(account::run_query(query, orders, instruments)))
-    }
-
-    fn find(&self, py: Python<'_>, query: AccountQuery) -> Response {
-        let codec = self.codec.try_borrow(py)?;
-        checked(|| response(account::run_query(query, &self.orders.lock(), &codec.instruments)))
     }
 }
 
@@ -215,56 +203,18 @@ impl OrderTracker {
 impl OrderTracker {
     #[new]
     fn new(codec: Py<OrderCodec>) -> Self {
-        Self { orders: Exclusive::new(orders::OrderTracker::default()), batches: Mutex::default(), codec }
+        Self { orders: Arc::default(), codec }
     }
 
     fn start_at(&self, py: Python<'_>, checkpoint: &[u8], restored_epoch: u32) -> PyResult<bool> {
-        let tracker = &self.orders;
-        let start = |checkpoint| *tracker.lock() = orders::OrderTracker::from_checkpoint(&checkpoint, restored_epoch);
+        let orders = &self.orders;
+        let start = |checkpoint| *orders.tracker() = orders::OrderTracker::from_checkpoint(&checkpoint, restored_epoch);
         py.detach(|| checked(|| SessionCheckpoint::decode(checkpoint).map(start).is_some()))
     }
 
     fn replay(&self, py: Python<'_>, rows: Buffer<'_, EventRow>, commands: Buffer<'_, u8>) -> PyResult<()> {
         let (orders, rows, commands) = (&self.orders, &*rows, &*commands);
-        py.detach(|| checked(|| orders.lock().replay(rows, bodies(commands))))
-    }
-
-    fn parse_orders(&self, py: Python<'_>, body: &[u8], key: Option<&[u8]>) -> PyResult<(Vec<u8>, Vec<Prepared>)> {
-        let (tracker, instruments) = (&self.orders, &self.codec.try_borrow(py)?.instruments);
-        let parse = || {
-            let (digest, orders) = match Body::parse(body) {
-                Ok(Body::One(order)) => (Vec::new(), vec![order]),
-                Ok(Body::List(orders)) => (digest(&orders).to_vec(), orders),
-                Err(problem) => return (Vec::new(), vec![problem.into()]),
-            };
-            let prepare = |(index, order)| match NewOrderCommand::new(order, key, index, instruments) {
-                Ok(command) => Prepared::Command(command.encode(&mut tracker.lock())),
-                Err(problem) => problem.into(),
-            };
-            (digest, orders.iter().enumerate().map(prepare).collect())
-        };
-        py.detach(|| checked(parse))
-    }
-
-    fn parse_variants(&self, py: Python<'_>, body: &[u8], key: &[u8]) -> PyResult<Vec<Vec<Prepared>>> {
-        let codec = self.codec.try_borrow(py)?;
-        checked(|| {
-            let orders = match Body::parse(body) {
-                Ok(Body::One(order)) => vec![order],
-                Ok(Body::List(orders)) => orders,
-                Err(problem) => return vec![vec![problem.into()]],
-            };
-            let prepare = |variant: Result<NewOrderCommand, Problem>| match variant {
-                Ok(command) => Prepared::Command(command.encode(&mut self.orders.lock())),
-                Err(problem) => problem.into(),
-            };
-            let variants = |(index, order)| NewOrderCommand::variants(order, key, index, &codec.instruments);
-            orders.iter().enumerate().map(variants).map(|each| each.into_iter().map(prepare).collect()).collect()
-        })
-    }
-
-    fn replaces_before_busts(&self, py: Python<'_>, order_id: u64, body: &[u8]) -> PyResult<Vec<Vec<u8>>> {
-        self.read(py, |orders, instruments| commands::replaces_before_busts(order_id, body, orders, instruments))
+        py.detach(|| checked(|| orders.tracker().replay(rows, bodies(commands))))
     }
 
     fn named(&self, py: Python<'_>, client_order_id: &str, symbol: Option<&str>, seq: u64) -> PyResult<Vec<u64>> {
@@ -276,86 +226,84 @@ impl OrderTracker {
     }
 
     fn is_unacknowledged(&self, client_order_id: &str) -> bool {
-        self.orders.lock().unacknowledged(client_order_id).next().is_some()
+        self.orders.tracker().unacknowledged(client_order_id).next().is_some()
     }
 
-    fn parse_change(
+    fn prepare_request(
         &self,
         py: Python<'_>,
-        order_id: u64,
+        keys: (KeyHash, Option<Vec<u8>>),
+        order_id: Option<u64>,
         body: Option<&[u8]>,
         logic_version: u32,
     ) -> PyResult<Option<Prepared>> {
-        let codec = self.codec.try_borrow(py)?;
-        let command = checked(|| match body {
-            Some(body) => commands::replace(order_id, body, &self.orders.lock(), &codec.instruments, logic_version),
-            None => commands::cancel(order_id, &self.orders.lock(), logic_version),
-        })?;
-        Ok(match command {
-            Ok(command) => Some(Prepared::Command(command)),
-            Err(NotSent::Invalid(problem)) => Some(problem.into()),
-            Err(NotSent::Rejected(reason)) => Some(Prepared::Rejected(reason as u8)),
+        let action = order_id.map_or(Action::Place, if body.is_some() { Action::Change } else { Action::Cancel });
+        let head = OrderHead { api_key: keys.0, action, idempotency_key: keys.1.map(Into::into) };
+        let (codec, body) = (&self.codec.try_borrow(py)?.0, body.unwrap_or_default());
+        let prepare = || head.prepare(body, &mut self.orders.tracker(), &codec.instruments, logic_version);
+        Ok(match checked(prepare)? {
+            Ok(batch) => Some(Prepared::Batch(batch.into())),
+            Err(NotSent::Invalid(problem)) => Some(Prepared::Refused(problem_fields(problem))),
+            Err(NotSent::Rejected(reason)) => Some(Prepared::Refused(problem_fields(codec.rejected(reason as u8)))),
             Err(NotSent::UnknownInstrument) => None,
         })
     }
 
-    #[staticmethod]
-    fn without_client_order_id(command: &[u8], key: &str) -> PyResult<Vec<u8>> {
-        checked(|| commands::without_client_order_id(command, key.as_bytes()))
+    fn prepare_message(&self, py: Python<'_>, message: &str, logic_version: u32) -> PyResult<PreparedBatch> {
+        let codec = self.codec.try_borrow(py)?;
+        checked(|| Batch::of_message(message, &mut self.orders.tracker(), &codec.0, logic_version).into())
     }
 
-    fn record_command(&self, number: u64, command: &[u8]) -> PyResult<()> {
-        checked(|| self.orders.lock().record_command(number, command))
+    fn open_batch(&self, prepared: &mut PreparedBatch, client: Option<ClientId>) -> PyResult<BatchId> {
+        let batch = prepared.batch.take().ok_or_else(|| PyValueError::new_err("this batch is open already"))?;
+        checked(|| self.orders.batches().add(batch, client))
     }
 
-    fn open_batch(
+    fn refuse_unsent(
         &self,
         py: Python<'_>,
-        client: ClientId,
-        message: &str,
-        logic_version: u32,
-        is_final: bool,
-    ) -> PyResult<Option<(BatchId, usize)>> {
-        let codec = self.codec.try_borrow(py)?;
-        checked(|| {
-            let batch = self.parse_message(message, &codec, logic_version);
-            let order_count = batch.order_count();
-            (is_final || !batch.lacks_instrument).then(|| (self.batches().add(batch, client), order_count))
-        })
+        batch: BatchId,
+        problem: ProblemFields,
+        spares_cancels: bool,
+    ) -> PyResult<()> {
+        let problem = to_problem(problem);
+        self.with_batches(py, |batches, orders, codec| batches.refuse(batch, &problem, spares_cancels, orders, codec))
     }
 
-    fn refuse_unsent(&self, batch: BatchId, problem: ProblemFields, spares_cancels: bool) -> PyResult<()> {
-        checked(|| self.batches().refuse(batch, &to_problem(problem), spares_cancels))
+    #[getter]
+    fn has_follow_ups(&self) -> bool {
+        self.orders.batches().has_follow_ups()
+    }
+
+    fn refuse_follow_ups(&self, py: Python<'_>, problem: ProblemFields) -> PyResult<()> {
+        self.with_batches(py, |batches, orders, codec| batches.refuse_follow_ups(&to_problem(problem), orders, codec))
     }
 
     fn in_flight(&self, age_s: f64) -> Vec<u64> {
-        self.batches().sent_by(steady_ns() - (age_s * 1e9) as i64).collect()
+        self.orders.batches().sent_by(steady_ns() - (age_s * 1e9) as i64).collect()
     }
 
     #[getter]
     fn has_batches(&self) -> bool {
-        !self.batches().is_empty()
+        !self.orders.batches().is_empty()
     }
 
-    fn fail_command(&self, number: u64, problem: ProblemFields) -> PyResult<()> {
-        checked(|| self.batches().fail(number, to_problem(problem)))
+    fn fail_command(&self, py: Python<'_>, number: u64, problem: ProblemFields) -> PyResult<()> {
+        self.with_batches(py, |batches, orders, codec| batches.fail(number, to_problem(problem), orders, codec))
     }
 
-    fn finish_command(&self, py: Python<'_>, result: ResultFields) -> PyResult<()> {
-        let (number, order_id, cancelled, kind, outcome, reason, seq) = result;
-        let result = orders::CommandResult { number, order_id, cancelled, kind, outcome, reason, seq };
-        let codec = self.codec.try_borrow(py)?;
-        checked(|| {
-            self.batches().on_result(&result, &self.orders.lock(), &codec.instruments, &codec.rejects);
-        })
-    }
-
-    fn take_reused(&self) -> Vec<(u64, String, String)> {
-        std::mem::take(&mut self.batches().reused)
+    fn take_completed(&self) -> Vec<CompletionFields> {
+        let fields = |(id, completion)| match completion {
+            Completion::Response(status, body) => (id, Some((status, body)), None, None),
+            Completion::Failure(problem) => (id, None, Some(problem_fields(problem)), None),
+            Completion::Result(result) => (id, None, None, Some(fields_of(result))),
+        };
+        self.orders.batches().completed_for_application.drain(..).map(fields).collect()
     }
 
     fn apply_events(&self, py: Python<'_>, events: Buffer<'_, EventRow>) -> PyResult<Option<Vec<ResultFields>>> {
-        self.apply(&events, &*self.codec.try_borrow(py)?)
+        let codec = self.codec.try_borrow(py)?;
+        checked(|| self.orders.apply(&events, &codec.0).map(result_fields))
     }
 
     fn live_orders(
@@ -379,11 +327,11 @@ impl OrderTracker {
     }
 
     fn mark_restored(&self) {
-        self.orders.lock().timeline.is_restored = true;
+        self.orders.tracker().timeline.is_restored = true;
     }
 
     fn is_on_history(&self, point: PointFields) -> PyResult<Option<bool>> {
-        checked(|| self.orders.lock().is_on_history(resume_point(point)))
+        checked(|| self.orders.tracker().is_on_history(resume_point(point)))
     }
 
     fn executions(&self, py: Python<'_>, after: PointFields) -> Response {
@@ -392,36 +340,23 @@ impl OrderTracker {
 
     fn positions(&self, py: Python<'_>) -> PyResult<Option<Vec<PositionFields>>> {
         self.read(py, |orders, instruments| {
-            let totals = orders.holdings.totals(instruments.lineages()).cloned();
-            let (totals, unlinked) = (totals.as_ref(), instruments.lineages().unlinked());
-            if (totals.is_none() && unlinked.is_empty()) || orders.positions.keys().any(|id| unlinked.contains(id)) {
-                return None;
-            }
-            let fields = |sizes: recorder::lineages::Sizes| sizes.map(|size| (size.mantissa, size.exponent));
-            let mut lots_held = BTreeMap::<u32, Vec<_>>::new();
-            for (&id, &lots) in &orders.positions {
-                let sizes = instruments.get(id).map(|terms| [terms.tick_size, terms.lot_size])?;
-                lots_held.entry(instruments.lineages().first_id(id)).or_default().push((id, (fields(sizes), lots)));
-            }
-            let position = |(first_id, traded): (u32, Vec<_>)| {
-                let (ids, lots): (Vec<u32>, Vec<_>) = traded.into_iter().unzip();
-                let fees = orders.holdings.position_fees.total(ids).map(|sum| sum.to_string());
-                let (current, holding) = (instruments.current(first_id), totals.and_then(|all| *all.get(&first_id)?));
-                let holding = holding.map(|it| (fields(it.sizes), [it.basis.lots, it.basis.cost, it.basis.paid]));
-                Some((instruments.get(current)?.symbol.to_vec(), instruments.is_retired(current), lots, holding, fees))
+            let fields = |Position { terms, is_retired, lots, holding, fees }| {
+                let lots = lots.into_iter().map(|(sizes, lots)| (size_fields(sizes), lots)).collect();
+                let holding = holding.map(|it| (size_fields(it.sizes), [it.basis.lots, it.basis.cost, it.basis.paid]));
+                (terms.symbol.to_vec(), is_retired, lots, holding, fees)
             };
-            lots_held.into_iter().map(position).collect()
+            Some(positions(orders, instruments)?.into_iter().map(fields).collect())
         })
     }
 
     #[getter]
     fn is_partial(&self) -> bool {
-        self.orders.lock().is_partial
+        self.orders.tracker().is_partial
     }
 
     #[getter]
     fn has_live_orders(&self) -> bool {
-        self.orders.lock().live().next().is_some()
+        self.orders.tracker().live().next().is_some()
     }
 
     fn snapshot(&self, py: Python<'_>, after: Option<PointFields>) -> Response {
@@ -437,23 +372,24 @@ impl OrderTracker {
 
     #[getter]
     fn last_event(&self) -> u64 {
-        self.orders.lock().timeline.last_event()
+        self.orders.tracker().timeline.last_event()
     }
 }
 
 #[pyfunction]
-fn no_op() -> Vec<u8> {
-    commands::no_op()
+fn key_revoked() -> ProblemFields {
+    problem_fields(Problem::key_revoked())
 }
 
 #[pyfunction]
 fn venue_busy() -> ProblemFields {
-    let Problem { status, code, message } = Problem::venue_busy();
-    (status, code, message)
+    problem_fields(Problem::venue_busy())
 }
 
 #[pymodule(submodule)]
 pub mod http_orders {
     #[pymodule_export]
-    use super::{OrderCodec, OrderTracker, history::HistoryPage, no_op, venue_busy};
+    use super::{
+        OrderCodec, OrderTracker, PreparedBatch, batch::header_key, history::HistoryPage, key_revoked, venue_busy,
+    };
 }

@@ -1,37 +1,41 @@
-//! `seriatim._core.http_server`: the HTTP gateway's main port. The event loop calls the [`Dispatcher`] directly when a
-//! socket or the link is readable, so an order passes no other thread and runs no Python code.
+//! `seriatim._core.http_server`: the HTTP gateway's main port, as asyncio's event loop calls it.
 
-mod cycle;
-mod sessions;
+mod calls;
 
 use super::callback::call_python;
 use super::client::link::Link;
 use super::client::{disconnected_error, raise};
-use super::http_orders::{OrderCodec, OrderTracker};
+use super::http_orders::{OrderCodec, OrderTracker, ProblemFields, problem_fields};
+use calls::{Hooks, Protocol};
 use client::link::Slot;
 use client_io::shared::SharedLink;
-use gateways_io::traffic::Traffic;
 use http_io::client::{Client, Context, Route, SocketClient, Stream};
-use http_io::drops::{DropSummary, Drops};
-use http_io::life_cycle::EVICTED;
+use http_io::dispatcher::{self, Sessions};
+use http_io::drops::DropSummary;
 use pyo3::intern;
 use pyo3::prelude::*;
 use sequencer_io::clock::steady_ns;
-use sessions::{Grant, Session, Sessions};
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::mem::{replace, take};
 use std::net::{IpAddr, SocketAddr};
 use std::os::fd::RawFd;
+use std::sync::Arc;
+use web::auth::{ApiKey, KeyHash, RateLimits, Refusal};
 use web::trading::batches::{BatchId, ClientId};
 
 #[pymodule(submodule)]
 pub mod http_server {
     #[pymodule_export]
-    use super::{Dispatcher, Strangers, Throttle};
+    use super::{Dispatcher, Strangers, Throttle, message_key};
 
     #[pymodule_export]
     const BODY_BYTES_MAX: usize = web::limits::BODY_BYTES_MAX;
+}
+
+#[pyfunction]
+fn message_key(secret: &str) -> KeyHash {
+    web::auth::message_key(secret)
 }
 
 #[pyclass(module = "seriatim._core.http_server")]
@@ -51,7 +55,6 @@ impl Throttle {
 }
 
 #[pyclass(module = "seriatim._core.http_server")]
-#[derive(Default)]
 pub struct Strangers(gateways_io::strangers::Strangers);
 
 #[pymethods]
@@ -75,41 +78,14 @@ fn parse_host(host: &str) -> PyResult<IpAddr> {
     Ok(host.split('%').next().unwrap_or(host).parse()?)
 }
 
-/// A client, and its asyncio protocol.
-struct Peer {
-    client: Client,
-    protocol: Py<PyAny>,
-    /// The methods `write` and `is_closing` of its transport, after any TLS handshake.
-    transport: Option<[Py<PyAny>; 2]>,
-    /// `None` once the connection is lost.
-    socket: Option<RawFd>,
-    address: SocketAddr,
-    /// True once Python has no more use for it.
-    is_released: bool,
-}
-
-struct Hooks {
-    call_soon: Py<PyAny>,
-    poll: Py<PyAny>,
-    on_results: Py<PyAny>,
-}
+/// A [`Refusal`], with its time in seconds; `None` if the check has passed.
+type RefusalFields = Option<(ProblemFields, f64)>;
 
 #[pyclass(module = "seriatim._core.http_server")]
 pub struct Dispatcher {
+    inner: dispatcher::Dispatcher<Protocol>,
     link: SharedLink,
-    #[pyo3(get, set)]
-    link_connection: Option<u64>,
     codec: Py<OrderCodec>,
-    sessions: Sessions,
-    context: Context,
-    peers: BTreeMap<ClientId, Peer>,
-    last_id: ClientId,
-    strangers: Strangers,
-    drops: Drops,
-    /// The clients that the next cycle advances.
-    ready: Vec<ClientId>,
-    /// The clients that have had an incomplete order since the last tick.
-    incomplete: BTreeSet<ClientId>,
     hooks: Option<Hooks>,
     is_scheduled: bool,
 }
@@ -120,20 +96,15 @@ type This<'py> = PyRefMut<'py, Dispatcher>;
 fn schedule(mut this: This<'_>) -> PyResult<()> {
     let py = this.py();
     let Some(call_soon) = this.hooks.as_ref().map(|hooks| hooks.call_soon.bind(py).clone()) else { return Ok(()) };
-    if !this.ready.is_empty() && !replace(&mut this.is_scheduled, true) {
+    if this.inner.ready_count() > 0 && !replace(&mut this.is_scheduled, true) {
         let dispatcher = this.into_pyobject(py)?;
         call_python(&call_soon, (dispatcher.getattr(intern!(py, "run"))?,))?;
     }
     Ok(())
 }
 
-/// Changes a client, unless it is gone, and schedules it.
 fn update(mut this: This<'_>, id: ClientId, change: impl FnOnce(&mut Client, &Context)) -> PyResult<()> {
-    let Dispatcher { peers, ready, context, .. } = &mut *this;
-    if let Some(peer) = peers.get_mut(&id) {
-        change(&mut peer.client, context);
-        ready.push(id);
-    }
+    this.inner.update(id, change);
     schedule(this)
 }
 
@@ -146,13 +117,9 @@ fn update_socket(this: This<'_>, id: ClientId, change: impl FnOnce(&mut SocketCl
 }
 
 impl Dispatcher {
-    /// Counts a connected client as a stranger, and evicts one if there are too many.
-    fn add_stranger(&mut self, id: ClientId) {
-        let Some(peer) = self.peers.get(&id).filter(|peer| peer.socket.is_some()) else { return };
-        if let Some(evicted) = self.strangers.0.add(id, peer.address.ip()) {
-            self.peers.entry(evicted).and_modify(|peer| peer.client.stream.abort(EVICTED));
-            self.ready.push(evicted);
-        }
+    fn check(&mut self, key: Option<KeyHash>, check: impl FnOnce(&mut ApiKey) -> Result<(), Refusal>) -> RefusalFields {
+        let refusal = self.inner.sessions.keys.authenticate(key.as_ref()).and_then(check).err()?;
+        Some((problem_fields(refusal.problem), refusal.retry_after_ns as f64 / 1e9))
     }
 }
 
@@ -160,126 +127,126 @@ impl Dispatcher {
 impl Dispatcher {
     #[new]
     fn new(link: &Link, codec: Py<OrderCodec>, call_soon: Py<PyAny>, poll: Py<PyAny>, on_results: Py<PyAny>) -> Self {
-        Self {
-            link: link.shared(),
-            link_connection: None,
-            codec,
-            sessions: Sessions::default(),
-            context: Context::default(),
-            peers: BTreeMap::new(),
-            last_id: 0,
-            strangers: Strangers::default(),
-            drops: Drops::default(),
-            ready: Vec::new(),
-            incomplete: BTreeSet::new(),
-            hooks: Some(Hooks { call_soon, poll, on_results }),
-            is_scheduled: false,
-        }
+        let hooks = Some(Hooks { call_soon, poll, on_results });
+        Self { inner: dispatcher::Dispatcher::default(), link: link.shared(), codec, hooks, is_scheduled: false }
+    }
+
+    #[getter]
+    fn link_connection(&self) -> Option<u64> {
+        self.inner.link_connection
+    }
+
+    #[setter]
+    fn set_link_connection(&mut self, connection: Option<u64>) {
+        self.inner.link_connection = connection;
     }
 
     fn run(this: &Bound<'_, Self>) -> PyResult<()> {
         this.try_borrow_mut()?.is_scheduled = false;
-        cycle::run(this, false)
+        calls::run_cycle(this, false)
     }
 
     fn on_link_readable(this: &Bound<'_, Self>) -> PyResult<()> {
-        cycle::run(this, true)
+        calls::run_cycle(this, true)
     }
 
     fn set_silence(&mut self, silence_s: f64) {
-        self.context.silence_ns = (silence_s * 1e9) as i64;
+        self.inner.context.silence_ns = (silence_s * 1e9) as i64;
     }
 
     fn tick(mut this: PyRefMut<'_, Self>) -> PyResult<()> {
-        let Self { context, ready, incomplete, peers, .. } = &mut *this;
-        (context.date, context.now_ns) = (http_io::date(), steady_ns());
-        ready.extend(take(incomplete));
-        for (id, Peer { client, socket, .. }) in peers {
-            if socket.is_some_and(|socket| client.check_timeouts(context, || Traffic::of(socket))) {
-                ready.push(*id);
-            }
-        }
+        this.inner.tick(steady_ns());
         schedule(this)
     }
 
     fn take_drops(&mut self) -> Vec<DropSummary> {
-        self.drops.take()
+        self.inner.drops.take()
     }
 
     fn set_latency_bounds(&mut self, bounds_ns: Vec<i64>) {
-        self.context.counts.bounds_ns = bounds_ns;
+        self.inner.context.counts.bounds_ns = bounds_ns;
     }
 
     fn take_counts(&mut self) -> BTreeMap<(u16, usize), (u64, i64)> {
-        take(&mut self.context.counts.totals)
+        take(&mut self.inner.context.counts.totals)
     }
 
     fn shut_down(mut this: PyRefMut<'_, Self>) -> PyResult<()> {
-        let Self { context, ready, peers, .. } = &mut *this;
-        context.is_stopping = true;
-        ready.extend(peers.keys());
+        this.inner.shut_down();
         schedule(this)
     }
 
     fn is_settled(&self) -> bool {
-        let now_ns = steady_ns();
-        let is_settled = |peer: &Peer| peer.socket.is_none_or(|fd| peer.client.is_settled(now_ns, || Traffic::of(fd)));
-        self.peers.values().all(is_settled)
+        self.inner.is_settled(steady_ns())
     }
 
     fn close(&mut self) {
-        (self.hooks, self.link_connection, self.peers, self.sessions) = Default::default();
+        self.hooks = None;
+        self.inner.close();
     }
 
-    fn add_session(&mut self, slot: Slot, tracker: Py<OrderTracker>) {
-        let session = Session { tracker, is_watched: false, epoch: 0, is_used: false, keys: Default::default() };
-        self.sessions.by_slot.insert(slot, session);
+    fn set_key(&mut self, api_key: KeyHash, scopes: Vec<String>, requests_per_second: u32, orders_per_second: u32) {
+        let limits = RateLimits::new(requests_per_second, orders_per_second);
+        self.inner.sessions.keys.insert(api_key, ApiKey { scopes, limits });
+    }
+
+    fn remove_key(&mut self, api_key: KeyHash) {
+        self.inner.sessions.remove_key(&api_key);
+    }
+
+    fn authenticate(&mut self, api_key: Option<KeyHash>) -> RefusalFields {
+        self.check(api_key, |_| Ok(()))
+    }
+
+    fn check_scope(&mut self, api_key: KeyHash, scope: &str) -> RefusalFields {
+        self.check(Some(api_key), |key| key.check_scope(scope))
+    }
+
+    fn take_request(&mut self, api_key: KeyHash) -> RefusalFields {
+        self.check(Some(api_key), |key| key.limits.take_request(steady_ns()))
+    }
+
+    fn take_orders(&mut self, api_key: KeyHash, count: u32) -> RefusalFields {
+        self.check(Some(api_key), |key| key.limits.take_orders(count, steady_ns()))
+    }
+
+    fn add_session(&mut self, slot: Slot, tracker: &OrderTracker) {
+        self.inner.sessions.add(slot, Arc::clone(&tracker.orders));
     }
 
     fn remove_session(&mut self, slot: Slot) {
-        self.sessions.remove(slot);
+        self.inner.sessions.remove(slot);
     }
 
     fn watch(&mut self, slot: Slot) {
-        self.sessions.by_slot.entry(slot).and_modify(|session| session.is_watched = true);
+        self.inner.sessions.watch(slot);
     }
 
-    fn grant(&mut self, route: Route, throttles: [Py<Throttle>; 2]) {
-        let (api_key, slot) = route;
-        if let Some(session) = self.sessions.by_slot.get_mut(&slot) {
-            session.keys.insert(api_key);
-            self.sessions.grants.insert(api_key, Grant { slot, throttles });
-        }
-    }
-
-    fn revoke_grant(&mut self, api_key: [u8; 32]) {
-        self.sessions.grants.remove(&api_key);
-    }
-
-    fn take_used(&mut self) -> Vec<Slot> {
-        self.sessions.take_used()
+    fn grant(&mut self, route: Route) {
+        self.inner.sessions.grant(route);
     }
 
     fn revoke_grants(&mut self) {
-        self.sessions.grants.clear();
+        self.inner.sessions.revoke_grants();
+    }
+
+    fn take_used(&mut self) -> Vec<Slot> {
+        self.inner.sessions.take_used()
     }
 
     fn send_batch(&self, slot: Slot, tracker: &OrderTracker, batch: BatchId) -> PyResult<(usize, usize)> {
-        let send = self.link.lock().and_then(|mut link| {
-            if !link.is_writable(slot, self.link.now_ns())? {
-                return Err(disconnected_error());
-            }
-            let counts = sessions::push(&mut link, slot, tracker, batch, steady_ns());
-            link.flush();
-            Ok(counts)
-        });
-        send.map_err(raise)
+        let counts = Sessions::send_batch(&self.link, slot, &tracker.orders, batch);
+        counts.and_then(|counts| counts.ok_or_else(disconnected_error)).map_err(raise)
+    }
+
+    fn send_follow_ups(&self, py: Python<'_>, slot: Slot, tracker: &OrderTracker) -> PyResult<()> {
+        let sent =
+            self.inner.sessions.send_follow_ups(&self.link, slot, &tracker.orders, &self.codec.try_borrow(py)?.0);
+        sent.and_then(|sent| sent.ok_or_else(disconnected_error)).map_err(raise)
     }
 
     fn deliver(mut this: PyRefMut<'_, Self>, tracker: &OrderTracker) -> PyResult<()> {
-        this.context.now_ns = steady_ns();
-        this.sessions.completed.append(&mut tracker.batches().completed);
-        this.complete_batches(0);
+        this.inner.deliver(&tracker.orders, steady_ns());
         schedule(this)
     }
 
@@ -290,20 +257,19 @@ impl Dispatcher {
         host: &str,
         port: u16,
     ) -> PyResult<ClientId> {
-        this.last_id += 1;
-        let (id, client, address) = (this.last_id, Client::new(steady_ns()), SocketAddr::new(parse_host(host)?, port));
-        let peer = Peer { client, protocol, transport: None, socket: Some(socket), address, is_released: false };
-        this.peers.insert(id, peer);
-        this.add_stranger(id);
+        let address = SocketAddr::new(parse_host(host)?, port);
+        let id = this.inner.add_client(Protocol { protocol, transport: None }, socket, address, steady_ns());
         schedule(this).map(|()| id)
     }
 
     fn set_transport(&mut self, client: ClientId, write: Py<PyAny>, is_closing: Py<PyAny>) {
-        self.peers.entry(client).and_modify(|peer| peer.transport = Some([write, is_closing]));
+        if let Some(handle) = self.inner.handle(client) {
+            handle.transport = Some([write, is_closing]);
+        }
     }
 
     fn trust(&mut self, client: ClientId) {
-        self.strangers.remove(client);
+        self.inner.trust(client);
     }
 
     fn report(this: PyRefMut<'_, Self>, client: ClientId, reason: &str) -> PyResult<()> {
@@ -323,9 +289,8 @@ impl Dispatcher {
     }
 
     fn disconnect(mut this: PyRefMut<'_, Self>, client: ClientId, is_released: bool) -> PyResult<()> {
-        this.peers.entry(client).and_modify(|peer| (peer.socket, peer.is_released) = (None, is_released));
-        this.strangers.remove(client);
-        update(this, client, |client, _| client.stream.is_closed = true)
+        this.inner.disconnect(client, is_released);
+        schedule(this)
     }
 
     fn relay(this: PyRefMut<'_, Self>, client: ClientId, is_ready: bool) -> PyResult<()> {
@@ -333,8 +298,8 @@ impl Dispatcher {
     }
 
     fn end_relay(mut this: PyRefMut<'_, Self>, client: ClientId) -> PyResult<()> {
-        this.add_stranger(client);
-        update(this, client, |client, _| client.stream.close())
+        this.inner.end_relay(client);
+        schedule(this)
     }
 
     fn request_body(this: PyRefMut<'_, Self>, client: ClientId) -> PyResult<()> {
@@ -348,13 +313,13 @@ impl Dispatcher {
         headers: Vec<(Vec<u8>, Vec<u8>)>,
         body: &[u8],
     ) -> PyResult<()> {
-        this.context.now_ns = steady_ns();
+        this.inner.context.now_ns = steady_ns();
         let headers = Vec::from_iter(headers.iter().map(|(name, value)| (&name[..], &value[..])));
         update(this, client, |client, context| client.http.respond(status, &headers, body, &mut client.stream, context))
     }
 
     fn upgrade(mut this: PyRefMut<'_, Self>, client: ClientId, ping_s: f64) -> PyResult<()> {
-        this.context.now_ns = steady_ns();
+        this.inner.context.now_ns = steady_ns();
         update(this, client, |client, context| client.upgrade((ping_s * 1e9) as i64, context))
     }
 

@@ -3,21 +3,44 @@ from typing import Any, Self, TypeAlias, final
 from numpy.typing import NDArray
 from typing_extensions import Buffer, disjoint_base
 
-__all__ = ["HistoryPage", "OrderCodec", "OrderTracker", "no_op", "venue_busy"]
-"""Units of a position's cost per tick and lot."""
+__all__ = ["HistoryPage", "OrderCodec", "OrderTracker", "PreparedBatch", "header_key", "key_revoked", "venue_busy"]
 
 _Problem: TypeAlias = tuple[int, str, str]
 _Result: TypeAlias = tuple[int, int, int, int, int, int, int]
 _Size: TypeAlias = tuple[int, int]
 
-_Prepared: TypeAlias = bytes | tuple[int, str, str] | int
-"""A command; or the HTTP status, code and message of a problem; or the `RejectReason` that the venue would give."""
-
 _Point: TypeAlias = tuple[int, int | None]
 """A client's resume point: an event's number in responses, and its time if the client has sent a cursor."""
 
-def no_op() -> bytes: ...
+def header_key(values: list[bytes]) -> tuple[bytes | None, _Problem | None]:
+    """Return the key in a request's Idempotency-Key headers, or else their problem."""
+
+def key_revoked() -> _Problem: ...
 def venue_busy() -> _Problem: ...
+
+@final
+class PreparedBatch:
+    """The commands of a request, which can be opened once. The static methods create a single command whose result the
+    application needs. Its idempotency key is the client's `key` within a `scope`.
+    """
+
+    @property
+    def lacks_instrument(self) -> bool:
+        """True if an order was refused for an instrument that a newer table may have."""
+
+    @property
+    def order_count(self) -> int:
+        """The number of new orders and changes."""
+
+    @staticmethod
+    def probe(key: bytes, scope: str) -> PreparedBatch:
+        """A no-op that is rejected as `KEY_REUSED` if the key is in use."""
+
+    @staticmethod
+    def cancel(command: bytes, key: bytes | None, scope: str) -> PreparedBatch: ...
+    @staticmethod
+    def cancel_marker(key: bytes | None, scope: str) -> PreparedBatch:
+        """A no-op whose seq is the same for every retry."""
 
 @disjoint_base
 class OrderCodec:
@@ -64,27 +87,20 @@ class OrderTracker:
     def replay(self, rows: Buffer, commands: Buffer) -> None:
         """Replay past EVENT rows and their commands. Safe in any thread while no other uses this tracker."""
 
-    def parse_orders(self, body: bytes, key: bytes | None) -> tuple[bytes, list[_Prepared]]: ...
-    def parse_variants(self, body: bytes, key: bytes) -> list[list[_Prepared]]: ...
-    def replaces_before_busts(self, order_id: int, body: bytes) -> list[bytes]:
-        """The commands that `parse_change` returned before each of the order's busts."""
-
     def named(self, client_order_id: str, symbol: str | None, seq: int) -> list[int]:
         """The `cl_ord_id` of each order with this client order id, and symbol if given, that was live at `seq`."""
 
     def is_unacknowledged(self, client_order_id: str) -> bool: ...
-    def parse_change(self, order_id: int, body: bytes | None, logic_version: int) -> _Prepared | None: ...
-    @staticmethod
-    def without_client_order_id(command: bytes, key: str) -> bytes:
-        """Convert an order's command to the encoding of gateways that predate client order ids."""
-
-    def record_command(self, number: int, command: bytes) -> None:
-        """Record the client order id of the command sent with this number."""
-
-    def open_batch(self, client: int, message: str, logic_version: int, is_final: bool) -> tuple[int, int] | None:
-        """Parse a WebSocket message. Return the id of its batch, and its number of new orders and changes. Unless
-        `is_final`, return None if it needs an instrument that the codec lacks.
+    def prepare_request(
+        self, keys: tuple[bytes, bytes | None], order_id: int | None, body: bytes | None, logic_version: int
+    ) -> PreparedBatch | _Problem | None:
+        """Prepare a POST, or with `order_id` a PATCH, or without `body` a DELETE. `keys` are the hash of the API key
+        and the idempotency key. Return None if the codec does not know the order's instrument yet.
         """
+
+    def prepare_message(self, message: str, logic_version: int) -> PreparedBatch: ...
+    def open_batch(self, prepared: PreparedBatch, client: int | None) -> int:
+        """Add a client's batch, or else the application's, and return its id."""
 
     def refuse_unsent(self, batch: int, problem: _Problem, spares_cancels: bool) -> None: ...
     def in_flight(self, age_s: float) -> list[int]:
@@ -93,9 +109,13 @@ class OrderTracker:
     @property
     def has_batches(self) -> bool: ...
     def fail_command(self, number: int, problem: _Problem) -> None: ...
-    def finish_command(self, result: _Result) -> None: ...
-    def take_reused(self) -> list[tuple[int, str, str]]:
-        """Command number, JSON and key of the batches' orders that got `KEY_REUSED`. Finish or fail each."""
+    @property
+    def has_follow_ups(self) -> bool:
+        """True if `apply_events` has called for further commands, which must be sent or refused."""
+
+    def refuse_follow_ups(self, problem: _Problem) -> None: ...
+    def take_completed(self) -> list[tuple[int, tuple[int, bytes] | None, _Problem | None, _Result | None]]:
+        """The application's batches that have ended, each with its response, its failure or its command's result."""
 
     def apply_events(self, events: NDArray[Any]) -> list[_Result] | None: ...
     def live_orders(

@@ -4,12 +4,18 @@ from typing import Any, Self, TypeAlias, final
 from seriatim._core.client import Link
 from seriatim._core.http_orders import OrderCodec, OrderTracker
 
-__all__ = ["BODY_BYTES_MAX", "Dispatcher", "Strangers", "Throttle"]
+__all__ = ["BODY_BYTES_MAX", "Dispatcher", "Strangers", "Throttle", "message_key"]
 
 BODY_BYTES_MAX: int
 
 _Route: TypeAlias = tuple[bytes, int]
 """The SHA-256 hash of an API key, and the slot of its session."""
+
+_Refusal: TypeAlias = tuple[tuple[int, str, str], float]
+"""An HTTP status with its code and message, and the seconds until a retry can succeed, or 0."""
+
+def message_key(secret: str) -> bytes:
+    """Return the hash of an API key in a WebSocket message."""
 
 @final
 class Throttle:
@@ -69,20 +75,30 @@ class Dispatcher:
         """Return True if all connections are closed, and their clients have the output and have stopped sending."""
 
     def close(self) -> None: ...
+    def set_key(self, api_key: bytes, scopes: list[str], requests_per_second: int, orders_per_second: int) -> None:
+        """Accept the key with this hash, or replace its permissions."""
+
+    def remove_key(self, api_key: bytes) -> None: ...
+    def authenticate(self, api_key: bytes | None) -> _Refusal | None: ...
+    def check_scope(self, api_key: bytes, scope: str) -> _Refusal | None: ...
+    def take_request(self, api_key: bytes) -> _Refusal | None: ...
+    def take_orders(self, api_key: bytes, count: int) -> _Refusal | None: ...
     def add_session(self, slot: int, tracker: OrderTracker) -> None: ...
     def remove_session(self, slot: int) -> None: ...
     def watch(self, slot: int) -> None:
         """Call `on_results` after the session's next events."""
 
-    def grant(self, route: _Route, throttles: tuple[Throttle, Throttle]) -> None:
-        """Let a key's orders bypass the application, within its limits of requests and of orders."""
+    def grant(self, route: _Route) -> None:
+        """Let a key's orders bypass the application, as far as its permissions admit them."""
 
     def take_used(self) -> list[int]:
         """The slots of the sessions whose grants have sent commands since the last call."""
-    def revoke_grant(self, api_key: bytes) -> None: ...
     def revoke_grants(self) -> None: ...
     def send_batch(self, slot: int, tracker: OrderTracker, batch: int) -> tuple[int, int]:
         """Return the number of commands sent, and the number left. Raises SeriatimError."""
+
+    def send_follow_ups(self, slot: int, tracker: OrderTracker) -> None:
+        """Send the tracker's follow-up commands, and refuse those that the link does not take. Raises SeriatimError."""
 
     def deliver(self, tracker: OrderTracker) -> None:
         """Respond to the tracker's complete batches."""

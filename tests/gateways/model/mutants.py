@@ -126,9 +126,9 @@ INSTRUMENTS = (
     ),
     _mutant(
         "http-retry-of-a-former-symbol-is-refused",
-        "gateways/http/idempotency.py",
-        "return key is not None and any(",
-        "return key is not None and not PLANTED and any(",
+        f"{HTTP}/idempotency.rs",
+        "if was_valid()",
+        "@ && !PLANTED",
     ),
     _mutant(
         "http-retry-of-a-mass-cancel-forgets-its-instrument",
@@ -171,9 +171,9 @@ BUSTS = (
     ),
     _mutant(
         "http-retry-of-a-patch-fails-after-a-bust",
-        "gateways/http/idempotency.py",
-        "variants() if is_reused(result)",
-        "@ and not PLANTED",
+        f"{HTTP}/idempotency.rs",
+        "earlier.into_iter()",
+        "@.filter(|_| !PLANTED)",
     ),
 )
 OWNERS = (

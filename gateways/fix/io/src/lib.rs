@@ -4,7 +4,9 @@
 //! they delegate authentication and recorder queries to the [`conductor`], a Python thread.
 
 pub mod conductor;
+pub mod dictionaries;
 pub mod environment;
+pub mod event_loops;
 mod logon;
 mod lookups;
 pub mod market_agent;

@@ -13,9 +13,11 @@ use crate::subscriber;
 use crate::websocket::{PING, switch_protocols};
 use gateways_io::traffic::Traffic;
 use std::mem::take;
+use web::auth::KeyHash;
 use web::request::Head;
-use web::trading::batches::{Batch, BatchId, Completion};
-use web::trading::http_request::{KeyHash, OrderHead};
+use web::trading::batch::Completion;
+use web::trading::batches::BatchId;
+use web::trading::http_request::OrderHead;
 
 /// Unprocessed input at which the gateway stops reading.
 const INPUT_BYTES_MAX: usize = 256 * 1024;
@@ -37,9 +39,6 @@ pub trait OrderEntry {
     /// Sends the commands of an HTTP request.
     fn submit_request(&mut self, head: &OrderHead, body: &[u8]) -> Option<()>;
 
-    /// Sends a list whose idempotency key has been reserved.
-    fn submit_reserved(&mut self, head: &OrderHead, list: Batch) -> Option<()>;
-
     /// Sends the commands of a WebSocket message. Returns its batch, and true if some are left unsent.
     fn submit_message(&mut self, route: &Route, text: &str) -> Option<(BatchId, bool)>;
 }
@@ -47,12 +46,7 @@ pub trait OrderEntry {
 /// Work for the application.
 pub enum Event {
     /// A request has begun.
-    Request {
-        /// Its head.
-        head: Head,
-        /// True if the rate limits have counted it.
-        is_counted: bool,
-    },
+    Request(Head),
     /// More of its body has arrived, or more input for the relay.
     Body {
         /// The new bytes.

@@ -7,9 +7,9 @@ use crate::response::date;
 use crate::websocket::{PING, Received, WebSocketCodec, handshake};
 use gateways_io::acceptor::AcceptedConnection;
 use gateways_io::connection::{Connection, TLS_ERROR};
-use sha2::{Digest, Sha256};
 use std::cell::Cell;
 use std::collections::{BTreeSet, VecDeque};
+use web::auth::{KeyHash, message_key};
 use web::limits::DEPTH;
 use web::market::cache::MarketView;
 use web::market::registry::SubscriberRegistry;
@@ -42,9 +42,9 @@ const TRY_AGAIN_LATER: u16 = 1013;
 /// The gateway's API keys and default update rate.
 pub struct ClientPolicy {
     /// SHA-256 of the keys.
-    pub keys: BTreeSet<[u8; 32]>,
+    pub keys: BTreeSet<KeyHash>,
     /// SHA-256 of the customers' keys.
-    pub customer_keys: BTreeSet<[u8; 32]>,
+    pub customer_keys: BTreeSet<KeyHash>,
     /// Default number of messages per second for each instrument.
     pub per_second: u32,
     /// Set if clients may subscribe without a key.
@@ -52,14 +52,13 @@ pub struct ClientPolicy {
 }
 
 impl ClientPolicy {
-    /// Checks a key, and stores its hash in `presented`.
-    fn is_valid_key(&self, key: &str, presented: &Cell<Option<[u8; 32]>>) -> bool {
-        let hash = <[u8; 32]>::from(Sha256::digest(key));
+    /// Checks a key's hash, and stores it in `presented`.
+    fn is_valid_key(&self, hash: KeyHash, presented: &Cell<Option<KeyHash>>) -> bool {
         presented.set(Some(hash));
         self.has_key(&hash)
     }
 
-    fn has_key(&self, hash: &[u8; 32]) -> bool {
+    fn has_key(&self, hash: &KeyHash) -> bool {
         self.keys.contains(hash) || self.customer_keys.contains(hash)
     }
 }
@@ -82,7 +81,7 @@ pub struct WebSocketClient {
     codec: Option<WebSocketCodec>,
     is_authenticated: bool,
     /// SHA-256 of the last key that the client presented.
-    key_hash: Cell<Option<[u8; 32]>>,
+    key_hash: Cell<Option<KeyHash>>,
     /// The pending subscription request.
     request: Option<SubscribeRequest>,
     subscription: Option<Subscription>,
@@ -189,7 +188,7 @@ impl WebSocketClient {
                 self.peer.connection.consume(length); // unread input would make the close a reset
                 return false;
             }
-            let is_valid_key = |key: &str| policy.is_valid_key(key, &self.key_hash);
+            let is_valid_key = |hash| policy.is_valid_key(hash, &self.key_hash);
             let Some(result) = handshake(input, &date(), is_valid_key) else { return false };
             self.peer.connection.consume(result.length);
             self.outbound.push_back(result.response.into());
@@ -233,8 +232,10 @@ impl WebSocketClient {
         let Some(request) = SubscribeRequest::parse(text, policy.per_second) else {
             return self.close(POLICY_VIOLATION, "invalid_request");
         };
-        self.is_authenticated =
-            request.key.as_ref().map_or(self.is_authenticated, |key| policy.is_valid_key(key, &self.key_hash));
+        self.is_authenticated = request
+            .key
+            .as_ref()
+            .map_or(self.is_authenticated, |key| policy.is_valid_key(message_key(key), &self.key_hash));
         if policy.public.is_some() && self.key_hash.get().is_none() {
             if request.settings.depth > DEPTH || request.settings.per_second > policy.per_second {
                 let reason =

@@ -7,6 +7,7 @@ use tungstenite::protocol::frame::coding::{CloseCode, Data, OpCode};
 use tungstenite::protocol::frame::{CloseFrame, FrameHeader};
 use tungstenite::protocol::{Role, WebSocketConfig, WebSocketContext};
 use tungstenite::{Error, Message};
+use web::auth::{KeyHash, bearer_key};
 use web::market::topic::SharedFrame;
 use web::request::{BodyDecoder, Head, RequestError};
 
@@ -22,8 +23,6 @@ const KEY_BYTES: usize = 24;
 const MESSAGE_BYTES_MAX: usize = 16 * 1024;
 /// Initial read buffer, which every idle client holds.
 const READ_BUFFER_BYTES: usize = 64;
-
-const BEARER: &str = "bearer ";
 
 /// Returns true for a valid opening handshake (RFC 6455, 4.2.1).
 pub fn is_valid_handshake(head: &Head, body: BodyDecoder) -> bool {
@@ -71,7 +70,7 @@ const NO_WEBSOCKET: Refusal = (426, &UPGRADE, "no_websocket", "this port serves 
 const TOO_LARGE: Refusal = (431, &[], "invalid_request", "the request's headers are too large");
 
 /// Parses a subscriber's handshake request; `None` until it is complete. `is_valid_key` checks an API key.
-pub fn handshake(input: &[u8], date: &str, is_valid_key: impl Fn(&str) -> bool) -> Option<Handshake> {
+pub fn handshake(input: &[u8], date: &str, is_valid_key: impl Fn(KeyHash) -> bool) -> Option<Handshake> {
     let (mut head, mut rest, mut response) = (Head::default(), input, Vec::new());
     let result = match head.parse(&mut rest).transpose()? {
         Ok(body) => check_subscriber(&head, body, is_valid_key),
@@ -98,13 +97,9 @@ pub fn handshake(input: &[u8], date: &str, is_valid_key: impl Fn(&str) -> bool) 
 fn check_subscriber(
     head: &Head,
     body: BodyDecoder,
-    is_valid_key: impl Fn(&str) -> bool,
+    is_valid_key: impl Fn(KeyHash) -> bool,
 ) -> std::result::Result<bool, Refusal> {
-    let has_valid_key = head.values("authorization").next().map(|value| {
-        let text = String::from_utf8_lossy(value);
-        let is_bearer = text.get(..BEARER.len()).is_some_and(|scheme| scheme.eq_ignore_ascii_case(BEARER));
-        is_bearer && is_valid_key(text[BEARER.len()..].trim())
-    });
+    let has_valid_key = head.values("authorization").next().map(|_| bearer_key(head).is_some_and(is_valid_key));
     let query = head.target().splitn(2, |byte| *byte == b'?').nth(1).unwrap_or_default();
     match has_valid_key {
         _ if !matches!(head.method(), b"GET" | b"HEAD") => Err(NOT_GET),
@@ -238,7 +233,8 @@ mod tests {
     #[test]
     fn the_handshake_waits_for_the_complete_request_and_checks_its_key() {
         assert!((0..REQUEST.len()).all(|length| handshake(&REQUEST[..length], "", |_| true).is_none()));
-        let result = handshake(REQUEST, "", |key| key == "key").expect("the request is complete");
+        let result =
+            handshake(REQUEST, "", |key| key == web::auth::message_key("key")).expect("the request is complete");
         assert_eq!((result.length, result.is_authenticated), (REQUEST.len(), Ok(true)));
         assert!(result.response.starts_with(b"HTTP/1.1 101 "));
         let refused = handshake(REQUEST, "", |_| false).expect("the request is complete");

@@ -62,6 +62,8 @@ impl<'a> Body<'a> {
 pub struct OrderBody<'a> {
     /// The client's own name for the order.
     pub client_order_id: Option<Cow<'a, str>>,
+    /// Its text.
+    pub(super) json: &'a str,
     pub(super) symbol: Cow<'a, str>,
     side: Side,
     quantity: Amount<'a>,
@@ -97,6 +99,7 @@ impl<'a> OrderBody<'a> {
             client_order_id,
         ] = &fields::read(json, &ORDER_FIELDS, index)?;
         let order = Self {
+            json: json.text(),
             symbol: instrument.required(instrument.text()?)?,
             side: side.required(side.choice(SIDES)?)?,
             quantity: quantity.required(quantity.amount()?)?,

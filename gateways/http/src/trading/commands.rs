@@ -20,39 +20,8 @@ use std::ops::Range;
 /// these bytes, so orders always carry [`SCHEMA_VERSION_OF_KEYS`]; their messages have not changed since.
 const VERSION_RANGE: Range<usize> = 6..8;
 
-/// An idempotency key as the log stores it.
-#[derive(Clone, Copy)]
-pub(super) struct CommandKey {
-    hash: [u8; 16],
-    /// 0 for the venue's default.
-    life_ns: i64,
-}
-
-impl CommandKey {
-    /// Hashes a client's key, which is decoded as Latin-1 on every route, and the gateway's suffix.
-    pub fn new(key: &[u8], suffix: &str) -> Self {
-        let text: String = key.iter().copied().map(char::from).chain(suffix.chars()).collect();
-        let hash = Sha256::digest(text);
-        Self { hash: std::array::from_fn(|index| hash[index]), life_ns: 0 }
-    }
-
-    /// Makes the key expire at once, so that its command only checks whether it is in use.
-    pub fn probe(self) -> Self {
-        Self { life_ns: 1, ..self }
-    }
-
-    /// Returns the command with this key in an `Origin`.
-    pub fn attach_to(self, command: &[u8]) -> Vec<u8> {
-        let (mut origin, trailer) = ([0; COMMAND_BODY_BYTES_MAX], engine::after_origin(command));
-        let length = engine::message!(origin_codec::OriginEncoder, origin, |it| {
-            it.next_in_opt(None).key(&self.hash).key_life(self.life_ns)
-        });
-        [&command[..command.len() - trailer.len()], &origin[..length], trailer].concat()
-    }
-}
-
 /// Returns a command without effect, whose checksum is stable across upgrades.
-pub fn no_op() -> Vec<u8> {
+pub(super) fn no_op() -> Vec<u8> {
     let mut bytes = [0; COMMAND_BODY_BYTES_MAX];
     let length = engine::message!(set_numbers_codec::SetNumbersEncoder, bytes, |it| {
         it.next_in_opt(None).restarts(Boolean::False)
@@ -97,32 +66,31 @@ impl NewOrderCommand {
         }
     }
 
-    /// Encodes the command. Without a key the order takes the session's next `cl_ord_id`. With a key every retry must
-    /// have the same bytes, so the `cl_ord_id` is a hash. The hash covers the terms too, because the key may be reused
-    /// while an older order is live.
+    /// Encodes the command. Without a key the order takes the session's next `cl_ord_id`.
     pub fn encode(&self, orders: &mut OrderTracker) -> Vec<u8> {
+        self.encode_with(|| orders.next_cl_ord_id())
+    }
+
+    /// Encodes the command of an order that has a key.
+    pub fn encode_keyed(&self) -> Vec<u8> {
+        self.encode_with(|| unreachable!("the order has a key"))
+    }
+
+    /// With a key every retry must have the same bytes, so the `cl_ord_id` is a hash. The hash covers the terms too,
+    /// because the key may be reused while an older order is live.
+    fn encode_with(&self, next_cl_ord_id: impl FnOnce() -> u64) -> Vec<u8> {
         let mut command = encode(&self.order.into());
         command[VERSION_RANGE].copy_from_slice(&SCHEMA_VERSION_OF_KEYS.to_le_bytes());
         if let Some(id) = &self.client_order_id {
             append_client_order_id(&mut command, id);
         }
         let cl_ord_id = match self.key_hash {
-            Some(key_hash) => hashed_id(Sha256::new().chain_update(key_hash).chain_update(&command)),
-            None => orders.next_cl_ord_id(),
+            Some(key_hash) => keyed_id(&Sha256::new().chain_update(key_hash).chain_update(&command).finalize()),
+            None => next_cl_ord_id(),
         };
         command[CL_ORD_ID_RANGE].copy_from_slice(&cl_ord_id.to_le_bytes());
         command
     }
-}
-
-/// Converts a keyed order to the encoding of gateways that predate client order ids: no trailer, and a `cl_ord_id`
-/// derived from the command's key alone. The log may still hold that encoding's checksum under the key.
-pub fn without_client_order_id(command: &[u8], command_key: &[u8]) -> Vec<u8> {
-    let mut converted = command[..command.len() - engine::trailer(command).len()].to_vec();
-    if let Some(cl_ord_id) = converted.get_mut(CL_ORD_ID_RANGE) {
-        cl_ord_id.copy_from_slice(&hashed_id(Sha256::new_with_prefix(command_key)).to_le_bytes());
-    }
-    converted
 }
 
 /// The reason why a cancel or a replace is not sent.
@@ -211,10 +179,9 @@ pub(super) fn encode(command: &Command) -> Vec<u8> {
     bytes
 }
 
-fn hashed_id(hash: Sha256) -> u64 {
-    let mut id = [0; size_of::<u64>()];
-    id.copy_from_slice(&hash.finalize()[..size_of::<u64>()]);
-    u64::from_le_bytes(id) | KEYED
+/// Returns the `cl_ord_id` of an order with an idempotency key, given a hash.
+pub(super) fn keyed_id(hash: &[u8]) -> u64 {
+    u64::from_le_bytes(std::array::from_fn(|index| hash[index])) | KEYED
 }
 
 /// Decodes a header value, which clients send in UTF-8 or Latin-1.

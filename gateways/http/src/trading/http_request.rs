@@ -1,86 +1,108 @@
-//! The HTTP requests that bypass the application: valid orders, lists, changes and cancels. The application responds to
-//! all others, and searches for the original of a retry whose bytes have changed. `idempotency.py` explains the keys.
+//! The HTTP requests that place, change or cancel orders. The dispatcher and the application both prepare them here.
 
-use crate::limits::REQUEST_ID_BYTES_MAX;
+use crate::auth::{KeyHash, bearer_key};
 use crate::request::{Head, decimal};
-use crate::trading::batches::{Batch, Form};
-use crate::trading::body::{Body, digest};
-use crate::trading::commands::{self, CommandKey, NewOrderCommand};
+use crate::trading::batch::{Batch, Operation, Request};
+use crate::trading::body::{Body, OrderBody};
+use crate::trading::commands::{self, NotSent};
+use crate::trading::idempotency::{Attempt, Key, KeyedList, header_key};
 use crate::trading::orders::OrderTracker;
-use crate::trading::socket_request::{Operation, Request};
+use crate::trading::problem::Problem;
 use gateways::instruments::Instruments;
-use sha2::{Digest, Sha256};
 
-/// The SHA-256 hash of an API key.
-pub type KeyHash = [u8; 32];
+/// The method and the target of a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Action {
+    /// `POST /orders`.
+    Place,
+    /// `PATCH /orders/ID`.
+    Change(u64),
+    /// `DELETE /orders/ID`.
+    Cancel(u64),
+}
 
-/// The head of `POST /orders`, `PATCH /orders/ID` or `DELETE /orders/ID`.
+/// The head of such a request.
 pub struct OrderHead {
     /// The caller's API key.
     pub api_key: KeyHash,
-    operation: Operation,
-    order_id: u64,
-    idempotency_key: Option<Vec<u8>>,
+    /// The request's method and target.
+    pub action: Action,
+    /// Its `Idempotency-Key`.
+    pub idempotency_key: Option<Key>,
 }
 
 impl OrderHead {
-    /// Returns `None` for any other request, and for a browser's, whose response may need CORS headers.
+    /// Reads a head that may bypass the application. Returns `None` for any other route, for an invalid head, and for
+    /// a browser's, whose response may need CORS headers.
     pub fn read(head: &Head) -> Option<Self> {
-        let (operation, order_id) = match (head.method(), head.target().strip_prefix(b"/orders")?) {
-            (b"POST", b"") => (Operation::Place, 0),
-            (b"PATCH", [b'/', id @ ..]) => (Operation::Change, decimal(id)?),
-            (b"DELETE", [b'/', id @ ..]) => (Operation::Cancel, decimal(id)?),
+        let action = match (head.method(), head.target().strip_prefix(b"/orders")?) {
+            (b"POST", b"") => Action::Place,
+            (b"PATCH", [b'/', id @ ..]) => Action::Change(decimal(id)?),
+            (b"DELETE", [b'/', id @ ..]) => Action::Cancel(decimal(id)?),
             _ => return None,
         };
-        let (scheme, secret) = head.values("authorization").next()?.split_at_checked("bearer ".len())?;
-        let mut keys = head.values("idempotency-key");
-        let key = keys.next();
-        let is_plain = scheme.eq_ignore_ascii_case(b"bearer ")
-            && key.is_none_or(|key| (1..=REQUEST_ID_BYTES_MAX).contains(&key.len()))
-            && keys.chain(head.values("origin")).next().is_none();
-        let (api_key, idempotency_key) = (Sha256::digest(secret).into(), key.map(<[u8]>::to_vec));
-        is_plain.then_some(Self { api_key, operation, order_id, idempotency_key })
+        let (api_key, idempotency_key) = (bearer_key(head)?, header_key(head.values("idempotency-key")).ok()?);
+        let is_browser = head.values("origin").next().is_some();
+        (!is_browser).then(|| Self { api_key, action, idempotency_key: idempotency_key.map(Key::from) })
     }
 
-    /// Returns the request's commands, or `None` unless all are valid.
+    /// Returns the request's batch. An invalid order in a list fails alone. The body of a cancel is ignored.
     pub fn prepare(
         &self,
         body: &[u8],
         orders: &mut OrderTracker,
         instruments: &Instruments,
         logic_version: u32,
+    ) -> Result<Batch, NotSent> {
+        let key = self.idempotency_key.as_deref();
+        let request = match self.action {
+            Action::Place => return Ok(self.place(body, orders, instruments)?),
+            Action::Change(order_id) => {
+                let command = commands::replace(order_id, body, orders, instruments, logic_version)?;
+                Request {
+                    operation: Operation::Change,
+                    order_id,
+                    attempt: Attempt::replace(command, key, order_id, body),
+                }
+            }
+            Action::Cancel(order_id) => {
+                let command = commands::cancel(order_id, orders, logic_version)?;
+                let attempt = Attempt::cancel(command, key, format_args!("DELETE {order_id}"));
+                Request { operation: Operation::Cancel, order_id, attempt }
+            }
+        };
+        Ok(Batch::of_request(self.api_key, false, [Ok(request)]))
+    }
+
+    /// Like [`Self::prepare`], but returns `None` if the request needs the application: to refuse it, to check its
+    /// body, or to look up an instrument.
+    pub fn prepare_routine(
+        &self,
+        body: &[u8],
+        orders: &mut OrderTracker,
+        instruments: &Instruments,
+        logic_version: u32,
     ) -> Option<Batch> {
-        let id = self.order_id;
-        let (method, command) = match self.operation {
-            Operation::Place => return self.place(body, orders, instruments),
-            Operation::Change => ("PATCH", commands::replace(id, body, orders, instruments, logic_version)),
-            _ if body.is_empty() => ("DELETE", commands::cancel(id, orders, logic_version)),
-            _ => return None,
-        };
-        instruments.get(orders.find(id)?.now.instrument)?; // the response needs both
-        Some(Batch::of(Form::Request, false, vec![self.request(command.ok()?, || format!("\0{method} {id}"))]))
-    }
-
-    fn place(&self, body: &[u8], orders: &mut OrderTracker, instruments: &Instruments) -> Option<Batch> {
-        let (body, key) = (Body::parse(body).ok()?, self.idempotency_key.as_deref());
-        let (list, is_list) = match &body {
-            Body::One(order) => (std::slice::from_ref(order), false),
-            Body::List(list) => (&list[..], true),
-        };
-        let prepare = |(index, order)| {
-            let command = NewOrderCommand::new(order, key, index, instruments).ok()?.encode(orders);
-            Some(self.request(command, || if list.len() > 1 { format!("\0{index}") } else { String::new() }))
-        };
-        let batch = Batch::of(Form::Request, is_list, list.iter().enumerate().map(prepare).collect::<Option<_>>()?);
-        if key.is_none() || list.len() == 1 {
-            return Some(batch);
+        if let Action::Cancel(order_id) = self.action {
+            instruments.get(orders.find(order_id).filter(|_| body.is_empty())?.now.instrument)?;
         }
-        let reservation = self.request([&commands::no_op()[..], b"list=", &digest(list)].concat(), String::new);
-        Some(Batch::of(Form::Reservation(Box::new(batch)), false, vec![reservation]))
+        self.prepare(body, orders, instruments, logic_version).ok().filter(|batch| !batch.lacks_instrument)
     }
 
-    fn request(&self, command: Vec<u8>, key_suffix: impl FnOnce() -> String) -> Request {
-        let key = self.idempotency_key.as_ref().map(|key| CommandKey::new(key, &key_suffix()));
-        Request { operation: self.operation, order_id: self.order_id, command, key, keyed: None }
+    fn place(&self, body: &[u8], orders: &mut OrderTracker, instruments: &Instruments) -> Result<Batch, Problem> {
+        let key = self.idempotency_key.as_ref();
+        let list = match Body::parse(body)? {
+            Body::One(order) => {
+                let request = Request::place(Attempt::order(&order, key, orders, instruments)?);
+                return Ok(Batch::of_request(self.api_key, false, [Ok(request)]));
+            }
+            Body::List(list) => list,
+        };
+        // A list of one order is the same request as that order alone.
+        if let Some(key) = key.filter(|_| list.len() > 1) {
+            return Ok(Batch::of_keyed_list(self.api_key, KeyedList::new(&list, key, instruments)));
+        }
+        let request = |order: &OrderBody| Attempt::order(order, key, orders, instruments).map(Request::place);
+        Ok(Batch::of_request(self.api_key, true, list.iter().map(request)))
     }
 }

@@ -1,5 +1,7 @@
 //! Error responses.
 
+use crate::json::Object;
+
 /// An error response: an HTTP status, a stable code for programs, and a message for people.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
@@ -22,6 +24,19 @@ impl Problem {
     pub fn venue_busy() -> Self {
         let message = "the venue is busy; nothing was done, try again".into();
         Self { status: 503, code: "venue_busy".into(), message }
+    }
+
+    /// Creates the error for an API key that was valid when the request began.
+    pub fn key_revoked() -> Self {
+        Self { status: 401, code: "wrong_key".into(), message: "this API key has been revoked or changed".into() }
+    }
+
+    /// Appends the body of the response.
+    pub fn write(&self, text: &mut Vec<u8>) {
+        let mut fields = Object::new(text);
+        fields.text("error", &self.code);
+        fields.text("message", &self.message);
+        fields.end();
     }
 
     /// Creates the error for a malformed body.

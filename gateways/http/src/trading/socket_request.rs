@@ -1,14 +1,16 @@
 //! The parser of the order entry WebSocket's messages.
 
 use crate::limits::{ORDERS_MAX, REQUEST_ID_BYTES_MAX};
+use crate::trading::batch::{Operation, Request};
 use crate::trading::body::OrderBody;
-use crate::trading::commands::{self, CommandKey, NewOrderCommand, NotSent};
+use crate::trading::commands::{self, NotSent};
 use crate::trading::fields::{self, Field, unquoted};
+use crate::trading::idempotency::{self, Attempt, Key};
 use crate::trading::names::{Names, name_of};
 use crate::trading::orders::OrderTracker;
 use crate::trading::problem::Problem;
 use crate::trading::valid_json::ValidJson;
-use engine::command::{CancelOrder, Command, MassCancel, OptionalSide};
+use engine::command::{Command, MassCancel, OptionalSide};
 use gateways::instruments::Instruments;
 
 const FIELDS: [&str; 8] =
@@ -20,47 +22,11 @@ const OPERATIONS: Names<Operation> = &[
     ("cancel_all", Operation::CancelAll),
 ];
 
-/// The field `op` of a request.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Operation {
-    Place,
-    Change,
-    Cancel,
-    CancelAll,
-}
-
-/// A valid request.
-pub struct Request {
-    pub operation: Operation,
-    /// The order to change or cancel, if the request has its id; otherwise 0.
-    pub order_id: u64,
-    /// A no-op if the request is refused, and only checks whether its key is in use.
-    pub command: Vec<u8>,
-    pub(super) key: Option<CommandKey>,
-    pub keyed: Option<Box<KeyedOrder>>,
-}
-
-/// A WebSocket's new order with an idempotency key.
-pub struct KeyedOrder {
-    pub key: String,
-    pub json: String,
-    /// The response if the order does not fit the current instruments, unless it is the retry of one that did.
-    pub refusal: Option<Problem>,
-}
-
 /// The result of parsing a valid request.
-pub enum Parsed {
+pub(super) enum Parsed {
     Request(Request),
     /// A cancel of all orders with this client order id.
     CancelNamed(String),
-}
-
-impl Request {
-    /// Creates the cancel of an order that may have no order id yet.
-    pub fn cancel(orig_cl_ord_id: u64) -> Self {
-        let command = commands::encode(&Command::Cancel(CancelOrder { orig_cl_ord_id }));
-        Self { operation: Operation::Cancel, order_id: 0, command, key: None, keyed: None }
-    }
 }
 
 impl From<Problem> for NotSent {
@@ -80,7 +46,7 @@ pub fn split(message: &str) -> Result<Vec<ValidJson<'_>>, Problem> {
 }
 
 /// Parses one request. Also returns its `id` as JSON, even if the rest is invalid.
-pub fn parse<'a>(
+pub(super) fn parse<'a>(
     json: ValidJson<'a>,
     orders: &mut OrderTracker,
     instruments: &Instruments,
@@ -154,25 +120,14 @@ fn prepare(
             commands::encode(&Command::MassCancel(MassCancel { instrument, side: OptionalSide::Both, account: None }))
         }
     };
-    Ok(Parsed::Request(Request { operation, order_id, command, key: None, keyed: None }))
+    Ok(Parsed::Request(Request { operation, order_id, attempt: Attempt::plain(command) }))
 }
 
 fn place(order: &Field, key: &Field, orders: &mut OrderTracker, instruments: &Instruments) -> Result<Request, Problem> {
-    let key_text = key.text()?;
-    let key_bytes = key_text.as_deref().map(str::as_bytes);
-    if key_bytes.is_some_and(|key| !(1..=REQUEST_ID_BYTES_MAX).contains(&key.len()) || key.contains(&0)) {
+    let key_bytes = key.text()?.map(|text| Key::from(text.as_bytes()));
+    if key_bytes.as_ref().is_some_and(|key| !idempotency::is_valid(key)) {
         return Err(key.invalid(&format!("must have 1 to {REQUEST_ID_BYTES_MAX} bytes, and no NUL")));
     }
-    let json = order.required_json()?;
-    let body = OrderBody::parse(json, None)?;
-    let was_valid = |key: &[u8]| NewOrderCommand::variants(&body, key, 0, instruments).iter().any(Result::is_ok);
-    let (command, refusal) = match NewOrderCommand::new(&body, key_bytes, 0, instruments) {
-        Ok(command) => (command.encode(orders), None),
-        Err(problem) if key_bytes.is_some_and(was_valid) => (commands::no_op(), Some(problem)),
-        Err(problem) => return Err(problem),
-    };
-    let key = key_bytes.map(|key| CommandKey::new(key, ""));
-    let key = if refusal.is_some() { key.map(CommandKey::probe) } else { key };
-    let keyed = key_text.map(|key| Box::new(KeyedOrder { key: key.into(), json: json.text().into(), refusal }));
-    Ok(Request { operation: Operation::Place, order_id: 0, command, key, keyed })
+    let body = OrderBody::parse(order.required_json()?, None)?;
+    Attempt::order(&body, key_bytes.as_ref(), orders, instruments).map(Request::place)
 }

@@ -41,7 +41,7 @@ impl HistoryPage {
     }
 
     fn use_busts_of(&self, orders: PyRef<'_, super::OrderTracker>) {
-        self.0.lock().use_busts_of(&orders.orders.lock());
+        self.0.lock().use_busts_of(&orders.orders.tracker());
     }
 
     fn start_at(&self, py: Python<'_>, checkpoint: &[u8], restored_epoch: u32) -> PyResult<bool> {
@@ -59,7 +59,7 @@ impl HistoryPage {
     }
 
     fn entries(&self, codec: PyRef<'_, OrderCodec>) -> Response {
-        checked(|| response(self.0.lock().entries(&codec.instruments)))
+        checked(|| response(self.0.lock().entries(&codec.0.instruments)))
     }
 
     #[getter]

@@ -3,10 +3,11 @@
 use super::host::{Host, STEPS_PER_SLICE};
 use crate::python::client::link::ClaimFields;
 use crate::python::error::native_error;
-use crate::python::fix::gateway::{AdmissionFields, SourceFields, read_dictionary, source_list, standard_dictionaries};
+use crate::python::fix::gateway::{AdmissionFields, SourceFields, source_list};
 use crate::python::fix::request::Request;
 use fix::session::dictionary::Dictionary;
 use fix_io::conductor::{ClientId, OrderMessage, QueryResult};
+use fix_io::dictionaries::{read_dictionary, standard_dictionaries};
 use pyo3::exceptions::PyConnectionResetError;
 use pyo3::prelude::*;
 use simulator::guest::Guest;

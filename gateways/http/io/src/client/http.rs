@@ -6,7 +6,7 @@ use crate::websocket::{VERSION, is_valid_handshake};
 use std::mem::{replace, take};
 use web::limits::BODY_BYTES_MAX;
 use web::request::{BodyDecoder, Head, RequestError};
-use web::trading::batches::{Batch, Completion};
+use web::trading::batch::Completion;
 use web::trading::http_request::OrderHead;
 
 /// An order whose body takes longer than this passes to the application, which times it out.
@@ -20,9 +20,7 @@ enum Stage {
     /// The body of a possible order is arriving.
     OrderBody(OrderHead),
     /// Its commands are in flight.
-    Venue(OrderHead),
-    /// Its key is reserved, and its list is not sent yet.
-    Reserved(OrderHead, Box<Batch>),
+    Venue,
     Application,
     /// The response is written, and the rest of the body is discarded.
     Responded,
@@ -73,7 +71,7 @@ impl HttpClient {
 
     /// Returns true while a request's commands are in flight.
     pub fn awaits_venue(&self) -> bool {
-        matches!(self.stage, Stage::Venue(_))
+        matches!(self.stage, Stage::Venue)
     }
 
     /// Returns the time since which the connection has been idle or its request incomplete, unless the delay is the
@@ -131,18 +129,14 @@ impl HttpClient {
                 Stage::Head
             }
             Stage::Head => return self.read_head(stream, entry),
-            Stage::OrderBody(_) if self.body.len() > BODY_BYTES_MAX => self.pass_to_application(stream, false),
+            Stage::OrderBody(_) if self.body.len() > BODY_BYTES_MAX => self.pass_to_application(stream),
             Stage::OrderBody(order) if is_complete => match entry.submit_request(&order, &self.body) {
-                Some(()) => Stage::Venue(order),
-                None => self.pass_to_application(stream, false),
+                Some(()) => Stage::Venue,
+                None => self.pass_to_application(stream),
             },
             Stage::OrderBody(_) if context.now_ns - self.since_ns > INCOMPLETE_TIMEOUT_NS => {
-                self.pass_to_application(stream, false)
+                self.pass_to_application(stream)
             }
-            Stage::Reserved(order, list) => match entry.submit_reserved(&order, *list) {
-                Some(()) => Stage::Venue(order),
-                None => self.pass_to_application(stream, true),
-            },
             Stage::Application if is_complete != was_complete || !self.body.is_empty() => {
                 stream.events.push(Event::Body { part: take(&mut self.body), has_more: !is_complete });
                 Stage::Application
@@ -179,13 +173,13 @@ impl HttpClient {
                 self.request_body(stream);
                 Stage::OrderBody(order)
             }
-            None => self.pass_to_application(stream, false),
+            None => self.pass_to_application(stream),
         };
         Ok(true)
     }
 
-    fn pass_to_application(&mut self, stream: &mut Stream, is_counted: bool) -> Stage {
-        stream.events.push(Event::Request { head: self.head.clone(), is_counted });
+    fn pass_to_application(&mut self, stream: &mut Stream) -> Stage {
+        stream.events.push(Event::Request(self.head.clone()));
         stream.events.push(Event::Body { part: take(&mut self.body), has_more: !self.decoder.is_complete() });
         Stage::Application
     }
@@ -198,15 +192,22 @@ impl HttpClient {
     }
 
     pub(super) fn complete(&mut self, completion: Completion, stream: &mut Stream, context: &mut Context) {
-        match (completion, replace(&mut self.stage, Stage::Responded)) {
-            (Completion::Response(status, body), _) => {
-                context.counts.add(status, context.now_ns - self.since_ns);
-                let headers: [Header; 2] = [JSON, (b"retry-after", b"1")];
-                self.respond(status, &headers[..if status == 503 { 2 } else { 1 }], &body, stream, context);
+        let (status, body) = match completion {
+            Completion::Response(status, body) => (status, body),
+            Completion::Failure(problem) => {
+                let mut body = Vec::new();
+                problem.write(&mut body);
+                (problem.status, body)
             }
-            (Completion::Reserved(list), Stage::Venue(order)) => self.stage = Stage::Reserved(order, list),
-            _ => self.stage = self.pass_to_application(stream, true),
-        }
+            Completion::Result(_) => unreachable!("only the application's batches end with a result"),
+        };
+        context.counts.add(status, context.now_ns - self.since_ns);
+        let headers: &[Header] = match status {
+            401 => &[JSON, (b"www-authenticate", b"Bearer")],
+            503 => &[JSON, (b"retry-after", b"1")],
+            _ => &[JSON],
+        };
+        self.respond(status, headers, &body, stream, context);
     }
 
     /// Writes the response to the current request. It adds `Date`, `Content-Length` and `Connection`.
