@@ -9,7 +9,8 @@ use std::time::Duration;
 /// Interval at which a notifier checks if the writer was killed.
 const LIVENESS_INTERVAL: Duration = Duration::from_millis(250);
 
-/// A thread that passes a ring's wake-ups on, because an event loop cannot wait on a futex. Dropping it ends the thread.
+/// A thread that passes a ring's wake-ups on, because an event loop cannot wait on a futex.
+/// Dropping the notifier ends the thread.
 pub struct Notifier {
     receiver: Arc<Receiver>,
     is_stopped: Arc<AtomicBool>,
