@@ -101,7 +101,10 @@ def read_funds(payload: bytes | bytearray | memoryview) -> Funds:
             SetFees(from_millionths(maker), from_millionths(taker), number, owner)
             for owner, number, maker, taker in entries["fees"]
         ),
-        tuple(Balance(*wallet, from_units(*total), from_units(*held)) for wallet, total, held in entries["balances"]),
+        tuple(
+            Balance(owner, account, asset, from_units(*total), from_units(*held))
+            for (owner, account, asset), total, held in entries["balances"]
+        ),
         tuple(TransferSource(*each) for each in entries["sources"]),
         tuple(
             Withdraw(source, number, owner, asset, from_units(*amount), account)
