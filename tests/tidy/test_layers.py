@@ -6,7 +6,7 @@ from graphlib import TopologicalSorter
 import pytest
 from repository import text, written
 
-LAYERS = ("invariant", "limits", "logic", "protocol", "collections", "venue", "book", "engine", "rules")
+LAYERS = ("invariant", "limits", "logic", "protocol", "position", "collections", "venue", "book", "engine", "rules")
 """The layers of `engine/src` as module names, lowest first. Unlisted modules form the top layer."""
 CORES = ("engine", "sequencer", "recorder", "marketdata", "gateways", "gateways/fix", "gateways/http", "simulator")
 MACRO = "message"
