@@ -98,11 +98,13 @@ class Engine:
 
     def settings(self) -> "Settings":
         """Return the current settings: instruments with phases, rules and schedules, limits, kill switches and
-        positions. This takes a snapshot and loads it.
+        positions.
         """
-        from seriatim.engine.settings import settings_of  # noqa: PLC0415  a node does not need these classes
+        from seriatim.engine.settings import _settings_from  # noqa: PLC0415  a node does not need these classes
 
-        return settings_of(self.snapshot())
+        with self._lock:
+            fields = self._engine.settings()
+        return _settings_from(fields)
 
     def funds(self) -> Funds:
         """Return the assets, fees, balances, transfer sources and pending withdrawals."""

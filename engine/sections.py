@@ -1,4 +1,4 @@
-"""The argument that 0.3.0 and 0.4.0 required of `seriatim.sequencer.settings.session_settings`."""
+"""The argument that earlier releases required of `seriatim.sequencer.settings.session_settings`."""
 
 
 class Sections(bytes):

@@ -6,7 +6,9 @@ import pytest
 
 from seriatim.engine import LOGIC_VERSION, SnapshotError
 from seriatim.engine.reference.snapshot.packing import crc32c, pack
+from seriatim.engine.sections import Sections
 from seriatim.schemas import OutcomeKind, Roles
+from seriatim.sequencer.recovery.snapshot_file import MAGIC
 from seriatim.sequencer.replica import Replica
 from seriatim.sequencer.settings import SessionSettings, session_settings, venue_settings
 from seriatim.tools.commands.journal.state import replayed_journal
@@ -66,5 +68,6 @@ def test_reading_sessions_skips_their_outcomes_and_closed_numbers(saved: bytes):
             SessionSettings(9, "", Roles.TRADE, logged_on=False, over=False, copies_of=(), last_event=9),
         )
         assert session_settings(forged, replica.state.logic_version) == venue_settings(replica).sessions
+        assert session_settings(Sections(memoryview(forged), MAGIC), 8) == venue_settings(replica).sessions
     with pytest.raises(SnapshotError, match="truncated"):
         session_settings(forged[:-1], LOGIC_VERSION)

@@ -1,5 +1,6 @@
 //! The class `Engine`. After a panic, every call raises `EngineFault`.
 
+use super::settings::{Keywords, settings_keywords};
 use crate::python::buffer::{Buffer, BufferMut, Plain, row_bytes};
 use crate::python::call::catch_panic;
 use engine::command::{Command, Decimal, Instrument, Side};
@@ -89,6 +90,10 @@ impl EngineHandle {
 
     fn snapshot(&self, py: Python<'_>) -> PyResult<Vec<u8>> {
         self.call(py, |executor| executor.engine.snapshot())
+    }
+
+    fn settings<'py>(&self, py: Python<'py>) -> Keywords<'py> {
+        settings_keywords(py, &self.call(py, |executor| executor.engine.settings())?)
     }
 
     fn funds(&self, py: Python<'_>) -> PyResult<Vec<u8>> {

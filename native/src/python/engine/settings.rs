@@ -12,7 +12,7 @@ use sequencer::replica::snapshot::cluster_of;
 use sequencer::session::names::SessionName;
 use sequencer::session::table::{Session, Sessions};
 
-type Keywords<'py> = PyResult<Bound<'py, PyDict>>;
+pub(super) type Keywords<'py> = PyResult<Bound<'py, PyDict>>;
 
 /// The fields of a `LiveOrders`.
 type TotalsFields = (u32, u32, u32, u32, i64, i64);
@@ -111,7 +111,7 @@ fn totals_fields(engine: &Engine) -> Vec<TotalsFields> {
     totals.map(|((session, account, id), it)| (session, account, id, it.orders, it.open_buys, it.open_sells)).collect()
 }
 
-fn settings_keywords<'py>(py: Python<'py>, settings: &Settings) -> Keywords<'py> {
+pub(super) fn settings_keywords<'py>(py: Python<'py>, settings: &Settings) -> Keywords<'py> {
     let assigned =
         settings.assigned.iter().map(|&(user, kind, first, last)| (name_text(&user), kind as u8, first, last));
     let calendars = settings.calendars.iter().map(|(name, zone, phases)| {
