@@ -1,7 +1,4 @@
-"""An asyncio market maker. It quotes around the last trade, and leans against its position.
-
-Run it beside `seriatim up` until Ctrl-C, or against a recorded day with `seriatim journal backtest`.
-"""
+"""An asyncio market maker. It quotes around the last trade, and leans against its position. Ctrl-C ends it."""
 
 import asyncio
 from contextlib import suppress

@@ -203,7 +203,7 @@ def test_a_backup_is_a_single_node_with_an_id_of_its_own(folder: Path, wal: Memb
 
 
 def test_only_the_member_continues_its_journal(folder: Path, wal: MemberWal):
-    with pytest.raises(JournalError, match=r"--cluster FILE --member 2.*`seriatim journal backup`"):
+    with pytest.raises(JournalError, match=r"\(id 2\).*`seriatim up`.*`seriatim journal backup`"):
         Node(NodeConfig(journal=wal.folder, aeron_dir=str(folder.with_name("aeron")), segment_bytes=2 << 20)).start()
     with open_writer(folder, spares=0) as writer, pytest.raises(JournalError, match="only the member"):
         fill(writer, 1)

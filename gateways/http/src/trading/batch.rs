@@ -4,16 +4,13 @@ use crate::auth::KeyHash;
 use crate::json::{Object, list};
 use crate::trading::account::{AccountQuery, write_query};
 use crate::trading::client_order_id::{cl_ord_id_of, client_order_id};
-use crate::trading::codec::Codec;
-use crate::trading::commands::{self, NotSent};
+use crate::trading::commands;
 use crate::trading::idempotency::{Attempt, KeyedList};
 use crate::trading::orders::{CommandResult, OrderTracker};
 use crate::trading::problem::Problem;
-use crate::trading::socket_request::{self, Parsed};
 use engine::command::{CancelOrder, Command};
-use engine::event::RejectReason;
 use gateways::instruments::Instruments;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::ops::Range;
 
 /// Estimates of JSON sizes, for preallocating buffers.
@@ -168,47 +165,13 @@ impl Batch {
         batch
     }
 
-    /// Parses a WebSocket message. An invalid request gets its response now, and does not affect the others.
-    pub fn of_message(message: &str, orders: &mut OrderTracker, codec: &Codec, logic_version: u32) -> Self {
-        let requests = match socket_request::split(message) {
-            Ok(requests) => requests,
-            Err(problem) => {
-                let mut batch = Self::default();
-                batch.add(None, Err(problem));
-                return batch;
-            }
-        };
-        let mut batch = Self::with_capacity(Form::Message, message.trim_start().starts_with('['), requests.len());
-        let mut cancelled_names = BTreeMap::new();
-        for (index, json) in requests.into_iter().enumerate() {
-            let (id, parsed) = socket_request::parse(json, orders, &codec.instruments, logic_version);
-            let request = match parsed {
-                Ok(Parsed::Request(request)) => Ok(request),
-                Ok(Parsed::CancelNamed(name)) => {
-                    let previous = cancelled_names.insert(name.clone(), batch.unsent.len());
-                    batch.cancel_named(index, &name, previous, orders);
-                    Err(codec.rejected(RejectReason::UnknownOrder as u8)) // unless a cancel succeeds
-                }
-                Err(NotSent::Invalid(problem)) => Err(problem),
-                Err(NotSent::Rejected(reason)) => Err(codec.rejected(reason as u8)),
-                Err(NotSent::UnknownInstrument) => {
-                    batch.lacks_instrument = true;
-                    let message = "the order's instrument cannot be looked up; nothing was done, try again".into();
-                    Err(Problem { status: 503, code: "venue_away".into(), message })
-                }
-            };
-            batch.add(id, request);
-        }
-        batch
-    }
-
-    fn with_capacity(form: Form, is_list: bool, count: usize) -> Self {
+    pub(super) fn with_capacity(form: Form, is_list: bool, count: usize) -> Self {
         let (entries, unsent) = (Vec::with_capacity(count), VecDeque::with_capacity(count));
         Self { form, is_list, entries, unsent, ..Self::default() }
     }
 
     /// Adds an entry.
-    fn add(&mut self, id: Option<&str>, request: Result<Request, Problem>) {
+    pub(super) fn add(&mut self, id: Option<&str>, request: Result<Request, Problem>) {
         let refusal = request.as_ref().map_or_else(Some, |request| request.attempt.refusal());
         self.lacks_instrument |= refusal.is_some_and(is_unknown_instrument);
         let response = match request {
@@ -224,7 +187,7 @@ impl Batch {
 
     /// Adds a cancel for each order with this client order id that is live, in flight, or earlier in the batch.
     /// `previous` is the position of the batch's last such cancel, which covers all orders before it.
-    fn cancel_named(&mut self, index: usize, name: &str, previous: Option<usize>, orders: &OrderTracker) {
+    pub(super) fn cancel_named(&mut self, index: usize, name: &str, previous: Option<usize>, orders: &OrderTracker) {
         let mut ids = Vec::new();
         if previous.is_none() {
             ids.extend(orders.named(name, u64::MAX).iter().map(|order| order.now.cl_ord_id));

@@ -1,8 +1,9 @@
 //! The parser of the order entry WebSocket's messages.
 
 use crate::limits::{ORDERS_MAX, REQUEST_ID_BYTES_MAX};
-use crate::trading::batch::{Operation, Request};
+use crate::trading::batch::{Batch, Form, Operation, Request};
 use crate::trading::body::OrderBody;
+use crate::trading::codec::Codec;
 use crate::trading::commands::{self, NotSent};
 use crate::trading::fields::{self, Field, unquoted};
 use crate::trading::idempotency::{self, Attempt, Key};
@@ -11,7 +12,9 @@ use crate::trading::orders::OrderTracker;
 use crate::trading::problem::Problem;
 use crate::trading::valid_json::ValidJson;
 use engine::command::{Command, MassCancel, OptionalSide};
+use engine::event::RejectReason;
 use gateways::instruments::Instruments;
+use std::collections::BTreeMap;
 
 const FIELDS: [&str; 8] =
     ["id", "op", "order", "idempotency_key", "order_id", "client_order_id", "change", "instrument"];
@@ -23,7 +26,7 @@ const OPERATIONS: Names<Operation> = &[
 ];
 
 /// The result of parsing a valid request.
-pub(super) enum Parsed {
+enum Parsed {
     Request(Request),
     /// A cancel of all orders with this client order id.
     CancelNamed(String),
@@ -35,8 +38,44 @@ impl From<Problem> for NotSent {
     }
 }
 
+impl Batch {
+    /// Parses a WebSocket message. An invalid request gets its response now, and does not affect the others.
+    pub fn of_message(message: &str, orders: &mut OrderTracker, codec: &Codec, logic_version: u32) -> Self {
+        let requests = match split(message) {
+            Ok(requests) => requests,
+            Err(problem) => {
+                let mut batch = Self::default();
+                batch.add(None, Err(problem));
+                return batch;
+            }
+        };
+        let mut batch = Self::with_capacity(Form::Message, message.trim_start().starts_with('['), requests.len());
+        let mut cancelled_names = BTreeMap::new();
+        for (index, json) in requests.into_iter().enumerate() {
+            let (id, parsed) = parse(json, orders, &codec.instruments, logic_version);
+            let request = match parsed {
+                Ok(Parsed::Request(request)) => Ok(request),
+                Ok(Parsed::CancelNamed(name)) => {
+                    let previous = cancelled_names.insert(name.clone(), batch.unsent.len());
+                    batch.cancel_named(index, &name, previous, orders);
+                    Err(codec.rejected(RejectReason::UnknownOrder as u8)) // unless a cancel succeeds
+                }
+                Err(NotSent::Invalid(problem)) => Err(problem),
+                Err(NotSent::Rejected(reason)) => Err(codec.rejected(reason as u8)),
+                Err(NotSent::UnknownInstrument) => {
+                    batch.lacks_instrument = true;
+                    let message = "the order's instrument cannot be looked up; nothing was done, try again".into();
+                    Err(Problem { status: 503, code: "venue_away".into(), message })
+                }
+            };
+            batch.add(id, request);
+        }
+        batch
+    }
+}
+
 /// Splits a message, which is one request or a list, into its requests.
-pub fn split(message: &str) -> Result<Vec<ValidJson<'_>>, Problem> {
+fn split(message: &str) -> Result<Vec<ValidJson<'_>>, Problem> {
     let json = ValidJson::parse(message)?;
     let items = json.items().map_or_else(|| vec![json], Vec::from_iter);
     if !(1..=ORDERS_MAX).contains(&items.len()) {
@@ -46,7 +85,7 @@ pub fn split(message: &str) -> Result<Vec<ValidJson<'_>>, Problem> {
 }
 
 /// Parses one request. Also returns its `id` as JSON, even if the rest is invalid.
-pub(super) fn parse<'a>(
+fn parse<'a>(
     json: ValidJson<'a>,
     orders: &mut OrderTracker,
     instruments: &Instruments,
