@@ -1,6 +1,7 @@
 """Bounds on the bytes and the system calls that a command costs a node, a member and a recorder."""
 
 import random
+import time
 from contextlib import ExitStack
 from pathlib import Path
 
@@ -8,6 +9,7 @@ import numpy as np
 import pytest
 
 from seriatim import Client, ClientConfig, NodeConfig, Recorder, RecorderConfig
+from seriatim.cluster.catch_up import scrubber
 from seriatim.sequencer.node import Node
 from tests.bus.bus_help import NO_IDLE_TICKS_NS, flow, instrument, send_all
 from tests.cluster.cluster_help import STABLE_TIMEOUT_MS, client_of, new_cluster
@@ -63,12 +65,14 @@ def test_a_member_writes_each_block_twice_and_reads_none_back(tmp_path: Path, se
         ExitStack() as stack,
     ):
         client.call(instrument())
+        started = time.monotonic()
         members = [stack.enter_context(counting_io(member.process.pid)) for member in cluster.members]
         send(client)
         blocks = cluster.leader().counters()["commit index"]
         wait_for(lambda: all(member.counters()["checkpointed index"] >= blocks for member in cluster.members))
         stack.close()
+        scrubbed_bytes_max = scrubber.PART_BYTES + scrubber.BYTES_PER_S * (time.monotonic() - started)
     for counts in members:
         assert counts["wchar"] < 2 * (COMMANDS * stored_bytes + blocks * 4_096)
-        assert counts["rchar"] < COMMANDS * stored_bytes * 0.75, "only the scrub reads blocks, and slowly"
+        assert counts["rchar"] < max(COMMANDS * stored_bytes * 0.75, scrubbed_bytes_max), "only the scrub reads blocks"
         assert counts["syscr"] + counts["syscw"] < 10 * blocks + 2_000

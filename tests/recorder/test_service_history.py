@@ -90,7 +90,8 @@ def record(journal: Path, name: str = "log") -> int:
     with short_segments(200), Recorder(config(journal, name, keep_bytes=0)) as recorder:
         for index in scan(journal).segments:  # a commit begins at most one segment
             if index - 1 > recorder.state.index:
-                recorder._follower.read_journal(index - 1)
+                while recorder._follower.read_journal(index - 1):  # each call ends at a deadline
+                    pass
                 recorder._try_to_commit()
         recorder.catch_up()
         recorder.truncate_log()
