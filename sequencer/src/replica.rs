@@ -154,8 +154,8 @@ pub struct Replica {
     watched_through: u64,
     /// See [`Replica::listing_seq`]. Not replicated.
     listing_seq: u64,
-    /// Seq of the last frame whose execution has begun. Not replicated.
-    begun_seq: u64,
+    /// Seq of the frame that is being executed; 0 between frames. Not replicated.
+    executing_seq: u64,
 }
 
 impl Replica {
@@ -249,7 +249,7 @@ impl Replica {
 
     /// After a panic, returns the seq of the frame that was being executed, if any was.
     pub fn unfinished_seq(&self) -> Option<u64> {
-        (self.begun_seq > self.position.seq).then_some(self.begun_seq)
+        (self.executing_seq != 0).then_some(self.executing_seq)
     }
 
     /// Returns the last block applied with [`Replica::apply_block`].
@@ -335,7 +335,7 @@ impl Replica {
         if frame.seq != self.position.seq + 1 || frame.time_ns < self.position.time_ns {
             return Err(BlockError::Frame);
         }
-        self.begun_seq = frame.seq;
+        self.executing_seq = frame.seq;
         self.events.clear();
         self.engine.clear_postings();
         self.engine.set_time(frame.time_ns);
@@ -373,6 +373,7 @@ impl Replica {
         session.record(Outcome::of(frame.seq, frame.time_ns, crc, &self.events), acked_through);
         let hash_input = session.hash_input();
         self.finish_frame(frame, id, hash_input, id);
+        self.executing_seq = 0;
         Ok(())
     }
 
@@ -405,6 +406,7 @@ impl Replica {
                 self.expired_owners.add(&mut self.engine, session, frame.time_ns);
             }
         }
+        self.executing_seq = 0;
         Ok(applied)
     }
 

@@ -70,7 +70,7 @@ impl Error {
     }
 
     /// Creates the error for an engine panic on the command with this seq.
-    pub fn poison(seq: u64, panic: &(dyn std::any::Any + Send)) -> Self {
+    fn poison(seq: u64, panic: &(dyn std::any::Any + Send)) -> Self {
         let message = format!(
             "the command with seq {seq} cannot be executed: {}. Report it; `seriatim journal skip {seq} JOURNAL` \
              lets the venue continue without it",
@@ -79,8 +79,8 @@ impl Error {
         Self { code: Code::Poison, message, seq }
     }
 
-    /// Creates the error for a panic in the duty cycle of a node or a member. Only a command that was being executed is
-    /// blamed, since skipping helps with nothing else.
+    /// Creates the error for a panic in a duty cycle or a replay. Only a command that was being executed is blamed,
+    /// since skipping helps with nothing else.
     pub fn of_panic(replica: Option<&Replica>, panic: &(dyn std::any::Any + Send)) -> Self {
         match replica.and_then(Replica::unfinished_seq) {
             Some(seq) => Self::poison(seq, panic),

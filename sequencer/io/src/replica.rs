@@ -48,14 +48,32 @@ pub fn apply_block(
     match applied {
         Ok(Ok(count)) => Ok(count as i32),
         Ok(Err(error)) => Err(Error::bad_block(replica, error)),
-        // The position advances only after a frame, so the next seq is the one that panicked.
-        Err(panic) => Err(Error::poison(replica.position().seq + 1, &*panic)),
+        Err(panic) => Err(Error::of_panic(Some(replica), &*panic)),
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::error::Code;
+    use engine::{LOGIC_VERSION, message};
+    use messages::durability::Durability;
+    use sequencer::log::block::{Block, Stamp};
+
+    #[test]
+    fn a_panic_between_two_frames_blames_no_command() {
+        let mut block = Block::default();
+        block.clear();
+        block.append_node_command(Stamp { seq: 1, time_ns: 1, epoch: 1 }, |body| {
+            message!(open_epoch_codec::OpenEpochEncoder, body, |open| {
+                open.epoch(1).logic_version(LOGIC_VERSION).durability(Durability::Fsync);
+                open.first_session(1).session_expiry(0).keys_max_opt(None).default_key_life_opt(None)
+            })
+        });
+        block.seal(1, 1, &Default::default());
+        let error = apply_block(&mut new_replica(), block.bytes(), |_, _| panic!("a reader's fault")).unwrap_err();
+        assert_eq!(error.code, Code::Panic, "{}", error.message);
+    }
 
     #[test]
     fn a_replica_has_a_hash_secret() {
