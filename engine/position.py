@@ -9,7 +9,7 @@ import numpy as np
 from seriatim._core import engine as native
 from seriatim.schemas import Side
 
-EXACT = Context(prec=200, rounding=ROUND_HALF_EVEN)
+WIDE = Context(prec=200, rounding=ROUND_HALF_EVEN)
 """A context with enough digits for a 128-bit cost in the largest and the smallest ticks and lots."""
 
 
@@ -28,36 +28,36 @@ class Position(NamedTuple):
     @property
     def quantity(self) -> Decimal:
         """The quantity held; negative if short."""
-        return EXACT.multiply(self.basis[0], self.lot_size)
+        return WIDE.multiply(self.basis[0], self.lot_size)
 
     @property
     def cost(self) -> Decimal:
         """The value of `quantity` at the average price."""
-        return EXACT.divide(self._value(self.basis[1]), native.COST_SCALE)
+        return WIDE.divide(self._value(self.basis[1]), native.COST_SCALE)
 
     @property
     def average_price(self) -> Decimal | None:
         """The average price of `quantity`; None if that is 0."""
-        return EXACT.divide(self.cost, self.quantity) if self.quantity else None
+        return WIDE.divide(self.cost, self.quantity) if self.quantity else None
 
     @property
     def realized_profit(self) -> Decimal:
         """The profit on the quantity that has been closed, before fees."""
-        return EXACT.subtract(self.cost, self._value(self.basis[2]))
+        return WIDE.subtract(self.cost, self._value(self.basis[2]))
 
     def profit(self, mark: Decimal) -> Decimal:
         """Return the realized and unrealized profit before fees, with the position valued at `mark`. It is exact."""
-        return EXACT.subtract(EXACT.multiply(self.quantity, mark), self._value(self.basis[2]))
+        return WIDE.subtract(WIDE.multiply(self.quantity, mark), self._value(self.basis[2]))
 
     def _value(self, count: int) -> Decimal:
-        return EXACT.multiply(EXACT.multiply(count, self.tick_size), self.lot_size)
+        return WIDE.multiply(WIDE.multiply(count, self.tick_size), self.lot_size)
 
 
 def net_quantity(held: Iterable[tuple[Decimal, int]]) -> Decimal:
     """Return the quantity held over an instrument's amendments, given the lot size and the net lots of each id."""
     total = Decimal(0)
     for lot_size, lots in held:
-        total = EXACT.fma(lot_size, lots, total)
+        total = WIDE.fma(lot_size, lots, total)
     return total
 
 

@@ -10,7 +10,7 @@ import numpy as np
 
 from seriatim.engine import EventKind, Instrument, InstrumentTable
 from seriatim.engine.order_state import OrderState, states_after
-from seriatim.engine.position import EXACT, net_quantity, trade_sides
+from seriatim.engine.position import WIDE, net_quantity, trade_sides
 from seriatim.sinks import history
 from seriatim.sinks.store import LiveOrder
 
@@ -110,14 +110,14 @@ def move_positions(stored: Mapping[str, str], renames: Mapping[str, str], change
     for key in moved:
         session, _, symbol = key.partition("/")
         new_key = f"{session}/{renames[symbol]}"
-        changes[new_key] = EXACT.add(changes.get(new_key, 0), Decimal(stored[key]))
+        changes[new_key] = WIDE.add(changes.get(new_key, 0), Decimal(stored[key]))
     return moved
 
 
 def positions_after(changes: Mapping[str, Decimal], previous: Iterable[str | None]) -> dict[str, str]:
     """Add the changes to the stored values, which are in the same order."""
     pairs = zip(changes.items(), previous, strict=True)
-    return {key: f"{EXACT.add(Decimal(value or 0), change):f}" for (key, change), value in pairs}
+    return {key: f"{WIDE.add(Decimal(value or 0), change):f}" for (key, change), value in pairs}
 
 
 def position_fields(positions: Mapping[tuple[int, int, int], int], instruments: InstrumentTable) -> dict[str, str]:
@@ -152,10 +152,10 @@ def parse_instruments(fields: Mapping[str, str]) -> InstrumentTable:
 def _state_of(order_id: int, order: Order, instrument: Instrument) -> OrderState:
     """Convert an order's hash to its state, in ticks and lots."""
     price, stop_price = (
-        int(EXACT.divide(Decimal(order[name]), instrument.tick_size)) if name in order else None
+        int(WIDE.divide(Decimal(order[name]), instrument.tick_size)) if name in order else None
         for name in ("price", "stop_price")
     )
-    left, filled = (int(EXACT.divide(Decimal(order.get(name, 0)), instrument.lot_size)) for name in ("left", "filled"))
+    left, filled = (int(WIDE.divide(Decimal(order.get(name, 0)), instrument.lot_size)) for name in ("left", "filled"))
     return OrderState(order_id, int(order["cl_ord_id"]), price, stop_price, filled + left, left, filled)
 
 
@@ -172,4 +172,4 @@ def _fields_of(state: OrderState, instrument: Instrument) -> Order:
 
 def _decimal_text(size: Decimal, count: int) -> str:
     """Convert ticks or lots to an exact decimal."""
-    return f"{EXACT.multiply(size, count):f}"
+    return f"{WIDE.multiply(size, count):f}"

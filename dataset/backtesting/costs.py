@@ -9,7 +9,7 @@ from typing import NamedTuple
 from seriatim.dataset.identity import current_ids, instruments_at
 from seriatim.dataset.journal import Journal
 from seriatim.engine import Instrument, InstrumentLookupError, InstrumentTable, Side
-from seriatim.engine.position import EXACT, Position
+from seriatim.engine.position import WIDE, Position
 from seriatim.errors import ConfigError
 
 Amount = Decimal | float | str
@@ -35,7 +35,7 @@ class Costs(NamedTuple):
         is_maker = liquidity == "added"
         rate = self.maker_fee_rate if is_maker else self.taker_fee_rate
         per_lot = self.maker_fee_per_lot if is_maker else self.taker_fee_per_lot
-        with localcontext(EXACT):
+        with localcontext(WIDE):
             return abs(price * quantity * self.multiplier) * rate + quantity / lot_size * per_lot
 
 
@@ -51,26 +51,26 @@ class Holding(NamedTuple):
     @property
     def position(self) -> Decimal:
         """The quantity held; negative if short."""
-        with localcontext(EXACT):
+        with localcontext(WIDE):
             return sum((each.quantity for each in self.positions.values()), Decimal(0))
 
     @property
     def sold(self) -> Decimal:
         """The quantity sold."""
-        return EXACT.subtract(self.bought, self.position)
+        return WIDE.subtract(self.bought, self.position)
 
     def after(self, terms: Instrument, side: Side, price: Decimal, quantity: Decimal, fee: Decimal) -> "Holding":
         """The totals with one more fill."""
         before = self.positions.get(terms.id) or Position(terms.tick_size, terms.lot_size)
         positions = {**self.positions, terms.id: before.after(side, terms.to_lots(quantity), terms.to_ticks(price))}
-        bought = EXACT.add(self.bought, quantity) if side == Side.BUY else self.bought
-        return Holding(self.costs, positions, bought, EXACT.add(self.fees, fee))
+        bought = WIDE.add(self.bought, quantity) if side == Side.BUY else self.bought
+        return Holding(self.costs, positions, bought, WIDE.add(self.fees, fee))
 
     def profit(self, mark: Decimal | None) -> Decimal | None:
         """The profit after fees, with the position valued at `mark`. None for a position without a mark."""
         if mark is None and self.position:
             return None
-        with localcontext(EXACT):
+        with localcontext(WIDE):
             gross = sum((each.profit(mark or Decimal(0)) for each in self.positions.values()), Decimal(0))
             return gross * self.costs.multiplier - self.fees
 

@@ -14,7 +14,7 @@ from seriatim.dataset.identity import current_ids, holders_of, instruments_at
 from seriatim.dataset.journal import Journal
 from seriatim.dataset.tables import DECIMALS, DECIMALS_MAX, Table
 from seriatim.engine import Side
-from seriatim.engine.position import EXACT
+from seriatim.engine.position import WIDE
 
 FILL_COLUMNS = "seq", "time", "trade_id", "order_id", "client_order_id", "session", "instrument", "symbol", "side"
 FILL_COLUMNS += "trade_price", "trade_quantity", "liquidity"
@@ -68,7 +68,7 @@ class ProgramActivity:
 
     def summary(self, recorded: Journal) -> dict[str, InstrumentSummary]:
         """The totals by symbol, marked at the prices of `recorded`."""
-        with localcontext(EXACT):
+        with localcontext(WIDE):
             marks = _mark_prices(recorded, {each: self._ids(each) for each in self._orders})
             symbols = sorted((self._label(each), each) for each in self._orders)
             return {symbol: self._totals(each, marks.get(each)) for symbol, each in symbols}
@@ -119,7 +119,7 @@ def _rows(table: pa.Table, *names: str) -> Iterator[tuple[Any, ...]]:
 
 def _decimal_array(amounts: list[Decimal]) -> pa.Array:
     """The amounts in the type of the other decimal columns, or a wider one. Only digits beyond Arrow's 76 are lost."""
-    with localcontext(EXACT):
+    with localcontext(WIDE):
         amounts = [amount.normalize() for amount in amounts]
         whole = max([1, *(amount.adjusted() + 1 for amount in amounts)])
         places = max([DECIMALS, *(-int(amount.as_tuple().exponent) for amount in amounts)])

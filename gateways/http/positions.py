@@ -2,7 +2,7 @@
 
 from decimal import Decimal, localcontext
 
-from seriatim.engine.position import EXACT, Position, net_quantity
+from seriatim.engine.position import WIDE, Position, net_quantity
 
 Sizes = list[tuple[int, int]]
 """The mantissas and exponents of a tick size and a lot size."""
@@ -20,7 +20,7 @@ def positions_of(rows: list[NativePosition]) -> list[dict[str, str | bool]]:
     """Return a `schema.Position` for each instrument. Delisted ones come first, so that a client that stores them by
     symbol keeps the listed one.
     """
-    with localcontext(EXACT):
+    with localcontext(WIDE):
         return [
             {
                 "instrument": symbol.partition(b"\0")[0].decode("latin-1"),
