@@ -25,7 +25,7 @@ def test_every_redirect_has_a_reason_and_a_test_that_exists():
 
 def check(folder: Path, name: str, sources: dict[str, str], *options: str) -> str:
     """Redirect a function in aeron_driver.c, compile each object from its source, and return the check's errors."""
-    (folder / "redirects.txt").write_text(f"# A reason.\n\naeron_driver.c {name}=seriatim_f\n")
+    (folder / "redirects.txt").write_text(f"# A reason.\n\naeron_driver.c {name}=seriatim_f")  # no final newline
     for object_name, source in sources.items():
         command = ["cc", "-O2", f"-D{name}=seriatim_f", *options, "-xc", "-c", "-", "-o", object_name]
         subprocess.run(command, input=source, text=True, cwd=folder, check=True)

@@ -215,3 +215,15 @@ def test_a_malformed_destination_does_not_crash_the_driver(aeron):
         with suppress(AeronError):  # Aeron keeps a destination that it cannot resolve
             publication.add_destination("aeron:udp?endpoint=%lo[::1]:9000")
         aeron.add_subscription("aeron:ipc", 1).close()
+
+
+def test_a_destination_whose_control_address_is_unreachable_does_not_crash_the_driver():
+    with MediaDriver(counters_buffer_bytes=1 << 20) as driver, Aeron(driver) as aeron:
+        subscription = aeron.add_subscription("aeron:udp?control-mode=manual", 1)
+        subscription.add_destination(f"aeron:udp?endpoint={ANY_PORT}|control=[::1]:9")  # of another address family
+        wait_for(driver.errors)
+        reachable = Channel.udp(f"127.0.0.1:{free_port()}")
+        subscription.add_destination(reachable)
+        publication = aeron.add_publication(f"{reachable}|term-length=64k", 1)
+        offer_until_sent(lambda: publication.offer(b"x"))
+        assert receive(subscription, 1) == [b"x"]

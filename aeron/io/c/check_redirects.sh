@@ -5,7 +5,7 @@ set -eu
 list=$(dirname "$0")/redirects.txt
 references=$(nm -A -P -u "$1") # lines of `LIBRARY[OBJECT]: SYMBOL U`
 status=0
-while read -r file macro; do
+while read -r file macro || [ -n "$file" ]; do
     case $file in '' | '#'*) continue ;; esac
     # CMake names the object FILE.c.o, and the crate cc HASH-FILE.o.
     if ! printf '%s\n' "$references" | grep -Eq "[[-]${file%.c}(\.c)?\.o]: ${macro#*=} U"; then
