@@ -65,5 +65,6 @@ def test_hosts_apply_only_their_edits_and_a_transfer_is_repeated_at_a_new_leader
         assert json.loads(survivor.run("admin", "funds", *deposit.split(), "--json", "--timeout=60"))["repeat"] is True
         [balance] = as_bank(survivor, "show key:admin")["balances"]
         assert (balance["owner"], Decimal(balance["total"])) == ("key:admin", 7)
+        assert json.loads(survivor.run("admin", "funds", "show", "key:admin", "--json"))["balances"] == [balance]
         older = wait_for(lambda: statement(survivor, f"page={newest['next_page']}"))
         assert [Decimal(each["postings"][0]["total"]) for each in newest["entries"] + older["entries"]] == [7, 5]

@@ -51,11 +51,17 @@ connection_options = stacked(
 )
 
 
+def chosen_cluster(cluster: str | None, aeron_dir: str) -> str | None:
+    """The cluster that `connection_options` mean: that of --cluster, or else this host's, unless a channel is given."""
+    if cluster is None and not (is_given("ingress") or is_given("recorder")):
+        return local_cluster(aeron_dir, ["up"])
+    return cluster
+
+
 @contextmanager
 def connection_config(*, cluster: str | None, key_file: Path | None, **settings: Any) -> Iterator[ClientConfig]:
     """Yield the settings for `connection_options`. For a cluster, run a media driver if there is none."""
-    if cluster is None and not (is_given("ingress") or is_given("recorder")):
-        cluster = local_cluster(settings["aeron_dir"], ["up"])
+    cluster = chosen_cluster(cluster, settings["aeron_dir"])
     with ExitStack() as stack:
         if cluster is None:
             config = ClientConfig(key=read_key(key_file), **settings)

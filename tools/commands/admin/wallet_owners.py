@@ -23,6 +23,7 @@ from seriatim.engine import FieldOutOfRangeError, Funds, tenant_owner
 from seriatim.engine.funds import EXTERNAL_OWNER, FEES_OWNER, TENANT_PREFIX
 from seriatim.engine.state.credentials import BindingStatus
 from seriatim.errors import ConfigError, FollowRefused, SeriatimError
+from seriatim.tools.options.connection import chosen_cluster
 from seriatim.tools.options.shared import option
 
 OWN = {"venue:operator": "", "venue:fees": FEES_OWNER}
@@ -152,8 +153,8 @@ class WalletOwners:
 
     def _clients(self, name: str) -> list[GatewayClient]:
         """Ask the venue's gateways on this machine, and those on its members' machines."""
-        config, cluster = self._config, click.get_current_context().params["cluster"]
-        if cluster is None:
+        config, options = self._config, click.get_current_context().params
+        if (cluster := chosen_cluster(options["cluster"], options["aeron_dir"])) is None:
             is_local = IPC in config.ingress_channels
             return list(gateway_clients(venue_processes(config.aeron_dir) if is_local else (), name))
         file = cluster_file_of(cluster)
