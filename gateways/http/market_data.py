@@ -11,7 +11,7 @@ import asyncio
 import os
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from typing import Any, Self
@@ -54,6 +54,7 @@ class MarketDataServer:
         self.address: tuple[str, int] | None = None
         """The address of the WebSocket."""
         self._has_had_books = self._is_stopping = False
+        self._looked_up = 0
 
     def __enter__(self) -> Self:
         config = self._config
@@ -102,9 +103,20 @@ class MarketDataServer:
             for hashes, is_valid in (revoked, False), (issued, True):
                 self._gateway.change_customer_keys([(bytes.fromhex(each), is_valid) for each in hashes])
 
-    def take_new_client(self) -> bool:
-        """Return True if a client has connected to the WebSocket since the last call."""
-        return self._gateway.take_new_client()
+    @property
+    def has_unknown_keys(self) -> bool:
+        """True if clients wait for `look_up_keys`."""
+        return self._gateway.lookups() > self._looked_up
+
+    async def look_up_keys(self, refresh: Callable[[], Awaitable[None]]) -> None:
+        """Admit or refuse the waiting clients once `refresh` has fetched the customers' keys. If it raises HttpError,
+        they keep waiting.
+        """
+        count = self._gateway.lookups()
+        with suppress(HttpError):
+            await refresh()
+            self._gateway.end_lookups(count)
+            self._looked_up = count
 
     def _listener(self) -> Any:
         if self._config.market_listen is not None:

@@ -117,9 +117,13 @@ async def _serve(
         counts["subscribers"], counts["subscribers let go"] = market_data.subscriber_counts()
         counts["connected"] = not venue.is_unreachable
         counts.write()
-        if market_data.take_new_client() or venue.customer_keys.has_customers:
+        if market_data.has_unknown_keys and not lookups:
+            lookups.add(lookup := asyncio.create_task(market_data.look_up_keys(venue.customer_keys.refresh)))
+            lookup.add_done_callback(lookups.remove)
+        elif venue.customer_keys.has_customers:
             venue.customer_keys.start_refresh()
 
+    lookups = set[asyncio.Task[None]]()
     venue, bodies = VenueLink(config.venue, config.outage_timeout_s), BodyReader()
     if not await _run_startup_step(venue.start, ended, retries=bool(config.venue.members)):
         return

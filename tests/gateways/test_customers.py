@@ -61,6 +61,16 @@ def test_a_key_works_from_its_ack_until_the_ack_of_its_revocation(venue: Custome
     assert venue.request("reader", "/orders").status == 401
 
 
+@pytest.mark.parametrize("name", ["in_header", "in_message"])
+def test_the_market_data_port_accepts_a_key_from_its_ack(venue: CustomerVenue, name: str):
+    port = venue.ports["http-market-data"]
+    with Client(venue.client_config()) as operator:
+        assert not any(administer_many(operator, venue.sign_up(name)))
+        with socket(port, "/", name) if name == "in_header" else connect(f"ws://127.0.0.1:{port}") as prices:
+            prices.send(json.dumps({"subscribe": ["BTC/USD"]} | ({} if name == "in_header" else {"key": name})))
+            assert "BTC/USD" in prices.recv(TIMEOUT_S)
+
+
 def test_a_frozen_customer_reads_and_a_closed_one_is_gone(venue: CustomerVenue):
     venue.operate(*venue.sign_up("ben"))
     assert venue.request("ben", "/orders", BID).status == 201

@@ -86,8 +86,12 @@ impl MarketGateway {
         py.detach(|| self.port.change_customer_keys(changes));
     }
 
-    fn take_new_client(&self) -> bool {
-        self.port.shared.has_new_client.swap(false, Ordering::Relaxed)
+    fn lookups(&self) -> u64 {
+        self.port.shared.lookups.load(Ordering::Relaxed)
+    }
+
+    fn end_lookups(&self, py: Python<'_>, count: u64) {
+        py.detach(|| self.port.end_lookups(count));
     }
 
     fn replace_tls(&self, py: Python<'_>, pems: Pems) -> PyResult<()> {

@@ -39,8 +39,11 @@ class MarketGateway:
     def change_customer_keys(self, changes: list[tuple[bytes, bool]]) -> None:
         """Accept (True) or revoke the keys with these hashes, in this order."""
 
-    def take_new_client(self) -> bool:
-        """Return True if a client has connected since the last call."""
+    def lookups(self) -> int:
+        """Return the number of clients so far that have presented an unknown key. They wait for `end_lookups`."""
+
+    def end_lookups(self, count: int) -> None:
+        """Let the first `count` of those clients continue, with the keys that have been passed so far."""
 
     def replace_tls(self, pems: tuple[bytes, bytes, bytes | None]) -> None:
         """Use these certificates from now on, and close connections that are no longer trusted. Raises ConfigError."""

@@ -17,6 +17,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::sleep;
 use std::time::Duration;
+use web::auth::KeyHash;
 use web::market::registry::SubscriberRegistry;
 
 /// Interval of the timeout checks.
@@ -27,6 +28,16 @@ const PAUSE: Duration = Duration::from_millis(4);
 const REQUEST_RETRY_NS: i64 = 25_000_000;
 /// The longest wait while there are no clients.
 const IDLE_NS: i64 = 60_000_000_000;
+
+/// News about the customers' keys, by their SHA-256.
+pub enum KeyNews {
+    /// This key is valid from now on.
+    Issued(KeyHash),
+    /// This key is valid no longer.
+    Revoked(KeyHash),
+    /// All changes have been reported that were made before [`AgentShared::lookups`] reached this number.
+    LookedUp(u64),
+}
 
 /// State that the loop shares with other threads.
 #[derive(Default)]
@@ -41,10 +52,10 @@ pub struct AgentShared {
     pub drops: Mutex<Drops>,
     /// The SHA-256 hash of each API key, posted when the keys are reloaded.
     pub keys: Mailbox<BTreeSet<[u8; 32]>>,
-    /// The hash of each customer's key that was issued (true) or revoked since the loop last looked.
-    pub customer_keys: Mailbox<Vec<([u8; 32], bool)>>,
-    /// Set when a client has connected.
-    pub has_new_client: AtomicBool,
+    /// The news since the loop last looked.
+    pub customer_keys: Mailbox<Vec<KeyNews>>,
+    /// Number of clients so far that have begun to wait for a lookup of their key.
+    pub lookups: AtomicU64,
     /// Set to stop the loop.
     pub is_stopping: AtomicBool,
 }
@@ -64,6 +75,8 @@ pub struct WebSocketAgent {
     ready: Vec<ClientId>,
     /// Clients with a pending subscription request.
     pending_requests: BTreeSet<ClientId>,
+    /// Clients that wait for a lookup of their key, each with its number.
+    pending_lookups: BTreeMap<ClientId, u64>,
     /// Clients that may have output.
     pending_writes: Vec<ClientId>,
     last_check_ns: i64,
@@ -86,6 +99,7 @@ impl WebSocketAgent {
             generation: 0,
             ready: Vec::new(),
             pending_requests: BTreeSet::new(),
+            pending_lookups: BTreeMap::new(),
             pending_writes: Vec::new(),
             last_check_ns: 0,
             buffer: vec![0; READ_BYTES],
@@ -142,18 +156,10 @@ impl WebSocketAgent {
             self.clients.values_mut().for_each(|client| client.close_if_revoked(&self.policy));
             self.pending_writes.extend(self.clients.keys());
         });
-        self.shared.customer_keys.poll(|changes| {
-            for &(hash, is_valid) in &changes {
-                let keys = &mut self.policy.customer_keys;
-                _ = if is_valid { keys.insert(hash) } else { keys.remove(&hash) };
-            }
-            if changes.iter().any(|(_, is_valid)| !is_valid) {
-                self.clients.values_mut().for_each(|client| client.close_if_revoked(&self.policy));
-                self.pending_writes.extend(self.clients.keys());
-            }
-        });
+        let mut news = Vec::new();
+        self.shared.customer_keys.poll(|posted| news = posted);
+        self.apply_key_news(&news);
         for peer in self.accepted.drain(..) {
-            self.shared.has_new_client.store(true, Ordering::Relaxed);
             let (id, mut client) = (peer.id, WebSocketClient::new(peer, now_ns));
             if self.clients.len() >= self.clients_max {
                 client.abort(CloseReason::Overload, "too_many_connections");
@@ -172,6 +178,10 @@ impl WebSocketAgent {
             if client.read(&mut self.buffer, &self.policy, now_ns) {
                 still_ready.push(id);
             }
+            if client.awaits_lookup() {
+                let lookups = &self.shared.lookups;
+                self.pending_lookups.entry(id).or_insert_with(|| lookups.fetch_add(1, Ordering::Relaxed) + 1);
+            }
             if client.has_request() {
                 client.admit(&mut self.public_clients, &self.policy);
                 self.pending_requests.insert(id);
@@ -182,6 +192,30 @@ impl WebSocketAgent {
             self.pending_writes.push(id);
         }
         self.ready = still_ready;
+    }
+
+    fn apply_key_news(&mut self, news: &[KeyNews]) {
+        let (mut has_revoked, mut looked_up) = (false, 0);
+        for each in news {
+            match each {
+                KeyNews::Issued(hash) => _ = self.policy.customer_keys.insert(*hash),
+                KeyNews::Revoked(hash) => has_revoked |= self.policy.customer_keys.remove(hash),
+                KeyNews::LookedUp(number) => looked_up = looked_up.max(*number),
+            }
+        }
+        if has_revoked {
+            self.clients.values_mut().for_each(|client| client.close_if_revoked(&self.policy));
+            self.pending_writes.extend(self.clients.keys());
+        }
+        if looked_up > 0 {
+            self.pending_lookups.retain(|id, number| {
+                if *number <= looked_up {
+                    self.clients.entry(*id).and_modify(|client| client.end_lookup(&self.policy));
+                    self.ready.push(*id);
+                }
+                *number > looked_up
+            });
+        }
     }
 
     /// Queues updates for clients. This holds the books' lock, which blocks their writer, so nothing is sent here.
@@ -238,6 +272,7 @@ impl WebSocketAgent {
         let Some(mut client) = self.clients.remove(&id) else { return };
         client.unsubscribe(&mut self.registry);
         self.public_clients.remove(id);
+        self.pending_lookups.remove(&id);
         self.acceptor.deregister(client.connection());
         if reason != CloseReason::Closed {
             client.connection().reset_on_close();

@@ -1,6 +1,6 @@
 //! The application's end of the market data port: it controls the event loop, and queries the books.
 
-use crate::agent::{AgentShared, WebSocketAgent};
+use crate::agent::{AgentShared, KeyNews, WebSocketAgent};
 use crate::subscriber::ClientPolicy;
 use gateways_io::acceptor::{Acceptor, MARKET_DATA_IDS};
 use gateways_io::tls::ServerTls;
@@ -45,7 +45,14 @@ impl MarketPort {
 
     /// Accepts (true) or revokes (false) customers' keys.
     pub fn change_customer_keys(&self, changes: Vec<(KeyHash, bool)>) {
-        self.shared.customer_keys.append(changes);
+        let news = |(hash, is_valid)| if is_valid { KeyNews::Issued(hash) } else { KeyNews::Revoked(hash) };
+        self.shared.customer_keys.append(changes.into_iter().map(news).collect());
+        self.wake();
+    }
+
+    /// Lets the first `count` clients continue that have presented an unknown key.
+    pub fn end_lookups(&self, count: u64) {
+        self.shared.customer_keys.append(vec![KeyNews::LookedUp(count)]);
         self.wake();
     }
 

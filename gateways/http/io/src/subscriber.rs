@@ -74,6 +74,16 @@ pub enum CloseReason {
     Overload,
 }
 
+/// The wait of a client whose key is unknown. It may be a customer's key that the gateway has yet to learn.
+#[derive(PartialEq, Eq)]
+enum KeyLookup {
+    Unused,
+    /// No input is processed meanwhile. The text is the message with the key, unless that is in the handshake.
+    Waiting(Option<String>),
+    /// An unknown key is wrong.
+    Done,
+}
+
 /// The state of a WebSocket client.
 pub struct WebSocketClient {
     peer: AcceptedConnection,
@@ -82,6 +92,7 @@ pub struct WebSocketClient {
     is_authenticated: bool,
     /// SHA-256 of the last key that the client presented.
     key_hash: Cell<Option<KeyHash>>,
+    lookup: KeyLookup,
     /// The pending subscription request.
     request: Option<SubscribeRequest>,
     subscription: Option<Subscription>,
@@ -107,6 +118,7 @@ impl WebSocketClient {
             peer,
             codec: None,
             key_hash: Cell::new(None),
+            lookup: KeyLookup::Unused,
             is_authenticated: false,
             request: None,
             subscription: None,
@@ -160,15 +172,32 @@ impl WebSocketClient {
         self.request.is_some() && !self.is_closing
     }
 
+    /// Returns true if the client waits for [`Self::end_lookup`].
+    pub fn awaits_lookup(&self) -> bool {
+        matches!(self.lookup, KeyLookup::Waiting(_)) && !self.is_closing
+    }
+
+    /// Continues once `policy` has every key that was issued before the client presented its own. Read it next.
+    pub fn end_lookup(&mut self, policy: &ClientPolicy) {
+        if let KeyLookup::Waiting(Some(text)) = std::mem::replace(&mut self.lookup, KeyLookup::Done)
+            && !self.is_closing
+        {
+            self.on_request(&text, policy);
+        }
+    }
+
     /// Reads the socket through `buffer` and processes the input. Returns true if there may be more.
     pub fn read(&mut self, buffer: &mut [u8], policy: &ClientPolicy, now_ns: i64) -> bool {
         for _ in 0..READS_MAX {
+            if self.awaits_lookup() {
+                return false;
+            }
             let has_more = self.peer.connection.read(buffer);
             if has_more {
                 self.life.on_input(now_ns);
             }
             let was_closing = self.is_closing;
-            while self.close_reason.is_none() && self.process(policy) {}
+            while self.close_reason.is_none() && !self.awaits_lookup() && self.process(policy) {}
             if !has_more || self.close_reason.is_some() {
                 return false;
             }
@@ -190,6 +219,10 @@ impl WebSocketClient {
             }
             let is_valid_key = |hash| policy.is_valid_key(hash, &self.key_hash);
             let Some(result) = handshake(input, &date(), is_valid_key) else { return false };
+            if self.lookup == KeyLookup::Unused && self.key_hash.get().is_some_and(|hash| !policy.has_key(&hash)) {
+                (self.lookup, self.key_hash) = (KeyLookup::Waiting(None), Cell::new(None));
+                return false;
+            }
             self.peer.connection.consume(result.length);
             self.outbound.push_back(result.response.into());
             match result.is_authenticated {
@@ -232,10 +265,13 @@ impl WebSocketClient {
         let Some(request) = SubscribeRequest::parse(text, policy.per_second) else {
             return self.close(POLICY_VIOLATION, "invalid_request");
         };
-        self.is_authenticated = request
-            .key
-            .as_ref()
-            .map_or(self.is_authenticated, |key| policy.is_valid_key(message_key(key), &self.key_hash));
+        if let Some(hash) = request.key.as_deref().map(message_key) {
+            if self.lookup == KeyLookup::Unused && !policy.has_key(&hash) {
+                self.lookup = KeyLookup::Waiting(Some(text.into()));
+                return;
+            }
+            self.is_authenticated = policy.is_valid_key(hash, &self.key_hash);
+        }
         if policy.public.is_some() && self.key_hash.get().is_none() {
             if request.settings.depth > DEPTH || request.settings.per_second > policy.per_second {
                 let reason =
@@ -374,6 +410,7 @@ impl WebSocketClient {
         let Some(due) = self.life.check(status, now_ns, || self.peer.connection.traffic()) else { return false };
         match due {
             Due::Ping => self.outbound.push_back(SharedFrame::from(PING)),
+            Due::RequestTimeout if self.awaits_lookup() => self.close_try_again(),
             Due::RequestTimeout => self.close(POLICY_VIOLATION, "no_key"),
             Due::Silent => self.abort(CloseReason::SlowConsumer, SILENT), // its unread market data are outdated
             Due::SlowConsumer => self.abort(CloseReason::SlowConsumer, SLOW_CONSUMER),
