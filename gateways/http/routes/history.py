@@ -77,8 +77,8 @@ class HistoryRoutes:
         return JsonResponse(b'{"%b":%b,%b' % (name.encode(), entries, rest[1:].encode()))
 
     async def _ids_named(self, symbol: str) -> list[int]:
-        await self._venue.instruments.resume()
-        if not self._venue.codec.ids_named(symbol) and not await self._venue.instruments.look_up():
+        self._venue.instruments.use()
+        if not await self._venue.instruments.look_up():  # even a known symbol may have a new id
             raise symbol_unverified()
         if ids := self._venue.codec.ids_named(symbol):
             self._venue.instruments.check_links(ids[-1])

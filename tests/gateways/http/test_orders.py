@@ -7,12 +7,15 @@ import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
+from decimal import Decimal
 from http.client import HTTPConnection
 from pathlib import Path
 
 import pytest
 
+from seriatim.client import administer
 from seriatim.config import ClientConfig
+from seriatim.engine import AmendInstrument, Instrument
 from seriatim.errors import ConfigError
 from seriatim.gateways.http.server import serve
 from seriatim.gateways.http.settings import HttpConfig, read_config
@@ -61,6 +64,24 @@ def test_a_second_gateway_sees_an_order_in_a_new_instrument(tmp_path: Path):
         assert wait_for(lambda: other_web.request("GET", "/orders").body) == [order]
         changed = other_web.request("PATCH", f"/orders/{order['id']}", {"price": "50.01", "quantity": 1})
         assert (changed.status, changed.body["instrument"], changed.body["left"]) == (200, "ASH", "1")
+
+
+@pytest.mark.system
+def test_a_second_gateways_history_has_the_orders_since_an_amendment(tmp_path: Path):
+    with (
+        http_venue(tmp_path) as (deployment, web),
+        deployment.another_gateway("--config", str(tmp_path / "http.toml"), protocol="http") as other,
+        deployment.operator() as operator,
+    ):
+        other_web = HttpClient(other.gateway.port)
+        for old_id in 1, 2, 3:
+            other_web.request("GET", "/instruments")
+            terms = Instrument(old_id + 1, "OAK", Decimal("0.01") / 2**old_id, Decimal(1))
+            administer(operator, AmendInstrument(old_id, terms))
+            web.request("GET", "/instruments")
+            order = web.order("buy", 1, "50.00", time_in_force="ioc").body
+            (newest,) = other_web.request("GET", "/history/orders?instrument=OAK&limit=1").body["orders"]
+            assert newest["id"] == order["id"]
 
 
 def test_each_key_has_its_own_orders_executions_and_positions(web: HttpClient):
