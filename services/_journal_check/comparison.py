@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from itertools import islice, zip_longest
 from pathlib import Path
 
+from seriatim._common.log import Log
 from seriatim.config import ClientConfig
 from seriatim.recorder.event_log import Events
 from seriatim.recorder.follow.bus import BusFollower
@@ -14,6 +15,8 @@ from seriatim.recorder.follow.subscription import follow_bus
 from seriatim.services._execution.executor import cut
 from seriatim.services._execution.outputs import Outputs, describe, is_same_command
 from seriatim.services._protocol.machine import ServiceMachine
+
+log = Log("seriatim.service")
 
 LOOKAHEAD = 64
 """After a difference, this many outputs are searched for one that is equal again."""
@@ -44,6 +47,8 @@ def compare_outputs(
             later_count += _read_batch(follower, machine, comparison)
     if comparison.computed and not (comparison.has_logged or machine.outputs.logged):
         yield f"the journal has no output of service {machine.name}: if it has run, check its name and its user"
+    if not (comparison.computed or comparison.has_logged):
+        log.warning("nothing was compared, because the service has no output after the start; pass older snapshots")
     yield from comparison.differences(1)
     for _ in range(min(later_count, len(comparison.computed))):
         comparison.computed.pop()  # these may be in flight now

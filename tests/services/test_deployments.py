@@ -83,6 +83,20 @@ def test_code_with_other_outputs_continues_after_all_copies_have_stopped_under_t
         requests.await_replies(2)
 
 
+def test_a_comparison_finds_the_venues_snapshots_and_warns_if_it_compares_nothing(venue: Venue):
+    def compare(*options: object):
+        return run_process("service", f"{HOSTED}:AccountV2", "--name=Account", "--against", venue.journal, *options)
+
+    for service_class in "Account", "AccountV2", "AccountV2":
+        snapshots = f"--snapshots={venue.journal.parent / 'service-snapshots'}"
+        (copy := Copy(venue, service_class, "--name=Account", snapshots)).start()
+        ask(venue, b"5")
+        assert copy.exit_code() == 0
+    with_snapshots, without = compare(), compare("--snapshots", venue.folder / "none")
+    assert (with_snapshots.returncode, without.returncode) == (0, 0)
+    assert ["nothing was compared" in each.stderr for each in (with_snapshots, without)] == [False, True]
+
+
 def test_a_new_version_refuses_a_state_that_misses_inputs(venue: Venue):
     old = started(venue, "Account")
     wait_for(lambda: listed(venue)["state_seq"])

@@ -107,6 +107,8 @@ def command(
         raise click.UsageError(f"--against reads only the journal; omit {unused[0].opts[0]}.")
     if from_snapshot and against and is_given("snapshots"):
         raise click.UsageError("With --against, --from-snapshot replaces --snapshots.")
+    if against and not is_given("snapshots") and (of_venue := against.absolute().parent / SNAPSHOTS).is_dir():
+        snapshots = of_venue
     if given["with_parent"] and not against:  # a supervisor reads only the log, so the service's prints would block
         os.dup2(sys.stderr.fileno(), sys.stdout.fileno())
         sys.stdout = sys.stderr
