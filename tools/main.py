@@ -1,5 +1,8 @@
 """The `seriatim` command."""
 
+import io
+import select
+import signal
 import sys
 from collections.abc import Callable
 
@@ -9,6 +12,7 @@ from seriatim._common.base_error import SeriatimError
 from seriatim.tools.groups import LazyGroup
 from seriatim.venue.runtime.signals import INTERRUPTED, Terminated, exit_on_interrupt, raise_on_terminate
 
+PIPE_CLOSED = 128 + signal.SIGPIPE
 TASKS = {
     "Run a venue": {
         "up": "Run a venue, or this host's part of a cluster.",
@@ -49,11 +53,13 @@ TASKS = {
 }
 """The commands under each heading of `--help`. Their summaries are here so that `--help` imports none of them."""
 COMMANDS = {name: summary for commands in TASKS.values() for name, summary in commands.items()}
+TEST_COMMANDS = "bench", "demo", "drill", "flow", "sim"
+"""The commands that measure and test Seriatim itself. All others are in `commands`."""
 
 
 def module_of(name: str) -> str:
     """The module that defines a command."""
-    return f"seriatim.tools.{name}" if name in TASKS["Try, measure and test"] else f"seriatim.tools.commands.{name}"
+    return f"seriatim.tools.{name}" if name in TEST_COMMANDS else f"seriatim.tools.commands.{name}"
 
 
 def print_version(context: click.Context, _: click.Parameter, is_given: bool) -> None:
@@ -98,6 +104,8 @@ def main(*, on_loaded: Callable[[], None] | None = None) -> None:
     """Run the command line. A known error prints its message and exits with 1; Ctrl-C exits with 130, SIGTERM with
     143. `on_loaded` is called when the chosen command has been imported.
     """
+    if isinstance(sys.stdout, io.TextIOWrapper) and sys.stdout.errors == "strict":
+        sys.stdout.reconfigure(errors="backslashreplace")  # the locale may lack a character, such as `…`
     try:
         with raise_on_terminate():
             cli(standalone_mode=False, obj=on_loaded)
@@ -109,12 +117,23 @@ def main(*, on_loaded: Callable[[], None] | None = None) -> None:
     except (click.Abort, KeyboardInterrupt):
         sys.exit(INTERRUPTED)
     except BrokenPipeError:
-        sys.exit(141)  # 128 + SIGPIPE
+        sys.exit(PIPE_CLOSED)
+    except SystemExit as end:
+        # Rich and click exit with 1 at a closed pipe, which would report a fault. Only rich keeps the cause.
+        if isinstance(end.__context__, BrokenPipeError) or (end.code == 1 and is_output_closed()):
+            sys.exit(PIPE_CLOSED)
+        raise
     except Exception as error:
         if not is_expected(error):
             raise
         print_error(error)
         sys.exit(1)
+
+
+def is_output_closed() -> bool:
+    """True if the standard output is a pipe whose reader has gone."""
+    (poller := select.poll()).register(1, 0)
+    return any(events & select.POLLERR for _, events in poller.poll(0))
 
 
 def print_error(error: Exception) -> None:

@@ -78,3 +78,16 @@ def test_the_progress_bar_ends_after_startup_and_log_lines_start_on_their_own_li
         prefixes = [text[: match.start()] for match in re.finditer(r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d \[", text)]
         assert prefixes
         assert all(prefix.endswith(("\n", ERASE_LINE)) for prefix in prefixes), text
+
+
+def test_a_character_that_the_locale_lacks_does_not_stop_a_command():
+    environment = os.environ | {"PYTHONIOENCODING": "latin-1:strict"}
+    assert rb"\u2026" in subprocess.check_output([*SERIATIM, "keygen", "--help"], env=environment, timeout=TIMEOUT_S)
+
+
+@pytest.mark.parametrize("words", [["--help"], ["sim", "--seeds", "1"]], ids=["click", "rich"])
+def test_a_closed_pipe_is_not_reported_as_a_fault(words: list[str]):
+    reader, writer = os.pipe()
+    os.close(reader)
+    with os.fdopen(writer, "wb") as pipe:
+        assert subprocess.run([*SERIATIM, *words], stdout=pipe, timeout=TIMEOUT_S, check=False).returncode == 141
