@@ -1,15 +1,14 @@
-"""The failover tutorial works as printed. Its example seeds are replaced by those of the actual output."""
+"""The failover tutorial works as printed, with the seed, faults and timeline that it shows."""
 
 import re
 import subprocess
 from pathlib import Path
 
 import pytest
-from page_reader import Reader, blocks, pages
+from page_reader import Reader, blocks, check_excerpt, pages
 
 pytestmark = pytest.mark.system
 
-OPTIONS = re.compile(r"--seriatim-seed \d+ --seriatim-faults [\d,]+")
 TIMELINE_LINE = re.compile(r"^ +[\d.]+ ms  .*", re.MULTILINE)
 
 
@@ -17,7 +16,8 @@ def test_the_tutorials_bug_is_found_reproduced_and_fixed(tmp_path: Path):
     page = list(blocks(pages()["start/failover-tutorial"].read_text()))
     outputs: list[str] = []
     with Reader(tmp_path) as reader:
-        environment = reader.environment | {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTEST_ADDOPTS": "-p seriatim"}
+        options = "-p seriatim --seriatim-shrink 600"  # a slow machine must find the same faults
+        environment = reader.environment | {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTEST_ADDOPTS": options}
 
         def run(command: str, summary: str) -> str:
             arguments = command.split()
@@ -31,10 +31,8 @@ def test_the_tutorials_bug_is_found_reproduced_and_fixed(tmp_path: Path):
                 reader.run(block)
                 continue
             assert block.prints is not None
-            command = block.text
-            if OPTIONS.search(command):
-                command = OPTIONS.sub(OPTIONS.findall(outputs[-1])[0], command)
-            outputs.append(run(command, block.prints[-1]))
+            outputs.append(run(block.text, block.prints[-1]))
+            check_excerpt(block.prints, outputs[-1])
         reader.run(page[0])  # the first version of the strategy
         assert re.search(r"assert \d+ == 100", run(page[-1].text, "1 failed"))
 

@@ -158,6 +158,11 @@ def test_next():
 
 
 @pytest.mark.system
+def test_a_search_for_fewer_faults_reports_that_it_ran_out_of_time(tmp_path: Path):
+    assert "ran out of time" in run_pytest(tmp_path, FRAGILE, "--seriatim-seed", "7", "--seriatim-shrink", "0.001")
+
+
+@pytest.mark.system
 def test_a_failure_is_reported_with_a_timeline_and_shrunk_to_one_fault(tmp_path: Path):
     output = run_pytest(tmp_path, FRAGILE, "--seriatim-seed", "7", "--seriatim-shrink", "50")
     assert "1 failed, 1 passed" in output

@@ -242,7 +242,11 @@ def pytest_runtest_protocol(item: pytest.Item, nextitem: pytest.Item | None) -> 
     reports = run_on_either_loop(item, nextitem) if may_rerun else runtestprotocol(item, log=False, nextitem=nextitem)
     failure, failed = item.stash.get(FAILURE, None), [report for report in reports if report.failed]
     if shrink_s and failed and failure is not None and failure.faults:
-        failed[0].sections.append(("seriatim shrunk faults", shrunk_text(failure, shrink(item, nextitem, shrink_s))))
+        deadline = time.monotonic() + shrink_s
+        text = shrunk_text(failure, shrink(item, nextitem, deadline))
+        if time.monotonic() > deadline:
+            text += "\nthe search ran out of time, so fewer faults may suffice; raise --seriatim-shrink"
+        failed[0].sections.append(("seriatim shrunk faults", text))
     for report in reports:
         item.ihook.pytest_runtest_logreport(report=report)
     item.ihook.pytest_runtest_logfinish(nodeid=item.nodeid, location=item.location)
@@ -290,9 +294,9 @@ def run_on_either_loop(item: pytest.Item, nextitem: pytest.Item | None) -> list[
     return virtual
 
 
-def shrink(item: pytest.Item, nextitem: pytest.Item | None, shrink_s: float) -> Failure:
+def shrink(item: pytest.Item, nextitem: pytest.Item | None, deadline: float) -> Failure:
     """Run a failed test again, with new fixtures and fewer faults. Returns its last failure with the same exception."""
-    smallest, deadline = item.stash[FAILURE], time.monotonic() + shrink_s
+    smallest = item.stash[FAILURE]
 
     def fails(faults: Sequence[int]) -> bool:
         nonlocal smallest
