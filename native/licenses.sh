@@ -73,6 +73,7 @@ standard_library() {
     folder=$(rustc --print sysroot)/share/doc/rust
     notices=RUST-STANDARD-LIBRARY.html
     heading "The standard library of $(rustc --version) (Apache-2.0 OR MIT)"
+    echo "It includes addr2line, adler2, gimli, miniz_oxide and object, which are used under Apache-2.0."
     rm -f "$output/$notices"
     if [ ! -f "$folder/COPYRIGHT-library.html" ]; then # a distribution's Rust may lack it
         echo "warning: the notices of Rust's standard library are not in $folder. Use rustup's Rust to ship them." >&2
