@@ -6,7 +6,7 @@ from importlib import import_module
 from importlib.machinery import ModuleSpec
 from importlib.util import find_spec
 from operator import attrgetter
-from types import FunctionType, ModuleType
+from types import CodeType, FunctionType, ModuleType
 from typing import Any, TypeVar
 
 T = TypeVar("T")
@@ -145,9 +145,17 @@ class AliasImporter:
     def find_spec(self, name: str, *_: object) -> ModuleSpec | None:
         for former, current in MODULES.items():
             if name == former or name.startswith(f"{former}."):
-                target = current + name.removeprefix(former)
-                return find_spec(target) and ModuleSpec(name, self, loader_state=target)  # type: ignore[arg-type]
+                if (target := find_spec(current + name.removeprefix(former))) is None:
+                    return None
+                spec = ModuleSpec(name, self, origin=target.origin, loader_state=target.name)  # type: ignore[arg-type]
+                spec.submodule_search_locations = target.submodule_search_locations
+                return spec
         return None
+
+    def get_code(self, name: str) -> CodeType | None:
+        """Return the code that `python -m` runs for a former path."""
+        target = self.find_spec(name).loader_state  # type: ignore[union-attr]
+        return find_spec(target).loader.get_code(target)  # type: ignore[union-attr]
 
     def create_module(self, spec: ModuleSpec) -> ModuleType:
         # Another thread may get this placeholder from `sys.modules` before `exec_module` replaces it.

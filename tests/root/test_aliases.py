@@ -124,6 +124,11 @@ assert callable(verify) and callable(examine)
     subprocess.run([sys.executable, "-c", program], check=True, timeout=TIMEOUT_S)
 
 
+@pytest.mark.system
+def test_a_former_path_runs_as_a_script():
+    assert subprocess.check_output([sys.executable, "-m", "seriatim.tools.keygen"], timeout=TIMEOUT_S) == b""
+
+
 def test_an_unknown_module_is_still_not_found():
     with pytest.raises(ModuleNotFoundError):
         import_module("seriatim.nothing")
