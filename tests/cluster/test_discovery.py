@@ -50,12 +50,7 @@ class Site(Venue):
         """Add a member on new ports, and then remove `old`."""
         cluster = self.cluster
         output_of("cluster", "add", cluster.file)
-        grown = SupervisedCluster(cluster.file, (*SMALL_SEGMENTS, *self.options))
-        cluster.config, new = grown.config, grown.members[-1]
-        cluster.members.append(self.add(f"member {new.id}", new))
-        new.start()
-        recorders = cluster.recorders(*SMALL_LOG, *self.options, marketdata=SMALL_SEGMENTS)
-        self.add(f"recorder {new.id}", recorders[new.id]).start()
+        new = self.start_added_member(self.options, (*SMALL_LOG, *self.options), SMALL_SEGMENTS)
         wait_queried(lambda: new.id in cluster_status(cluster.config)["voters"])
         output_of("cluster", "remove", cluster.file, old.id)
         cluster.members.remove(old)

@@ -66,13 +66,12 @@ class BusyVenue(Venue):
     def __init__(self, folder: Path) -> None:
         timeouts = {"election_timeout_ms": 10_000, "stall_timeout_ms": 60_000}  # a new leader would mean new logons
         gateways = {kind: ("--config", f"{kind}.toml") for kind in ("http", "fix")}
-        super().__init__(folder, members=3, with_recorders=True, **timeouts, **gateways)
+        recorder = "--users", "machine-1/users.toml", "--log-file", "recorder.log"
+        super().__init__(folder, members=3, recorder=recorder, one_recorder=True, **timeouts, **gateways)
         for member in self.cluster.members:
             (machine := Path(f"machine-{member.id}")).mkdir()
             member.command += ["--users", str(list_users(machine, {}))]
         self.channel = self.cluster.config.member(1).recorder
-        recorders = self.cluster.recorders("--users", "machine-1/users.toml", "--log-file", "recorder.log")
-        self.recorders = [self.add("recorder", recorders[1])]
         for name in ("server", "renewed", "firm", "guest", "guest-2"):
             create_certificate(name)
         trust("firm")

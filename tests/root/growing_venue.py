@@ -42,21 +42,26 @@ class Machine:
         if aeron_dir is None:
             operator.stack.callback(shutil.rmtree, self.aeron_dir, ignore_errors=True)
 
-    def add(self, lines: Iterable[str], journal: Path | str) -> None:
+    def add(self, lines: Iterable[str], journal: Path | str, environment: dict[str, str] | None = None) -> None:
+        self.journal = self.folder / journal
         for line in lines:
             words = local(re.sub(r"\S+/journal", str(journal), line))
-            process = self.processes[words[0]] = SupervisedProcess(words)
+            process = self.processes[words[0]] = SupervisedProcess(words, environment=environment)
             process.command = ["env", "-C", str(self.folder), *command_line(words, self.aeron_dir)]
             self._stack.callback(process.close)
+
+    @property
+    def member(self) -> SupervisedProcess:
+        return self.processes["node"]
 
     def lose(self) -> None:
         for process in reversed(self.processes.values()):
             process.kill()
 
 
-def new_machine(operator: Operator, source: Path, directory: str) -> Machine:
+def new_machine(operator: Operator, source: Path, directory: str, folder: Path | None = None) -> Machine:
     """Move a member's or standby's directory to a machine, with copies of the shared files."""
-    (folder := Path(f"machine-of-{directory}")).mkdir()
+    (folder := folder or Path(f"machine-of-{directory}")).mkdir(exist_ok=True)
     for name in SHARED_FILES:
         shutil.copy(source / name, folder)
     shutil.move(source / directory, folder)

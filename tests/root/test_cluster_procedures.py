@@ -7,7 +7,6 @@ years` run on member 2's machine, and must agree with its journal after each pro
 import json
 import os
 import re
-import shlex
 import shutil
 from contextlib import suppress
 from pathlib import Path
@@ -15,7 +14,8 @@ from typing import Any
 from unittest.mock import patch
 
 import pytest
-from manual_operator import POISON, Operator, command_line
+from growing_venue import HOME, Machine, new_machine
+from manual_operator import POISON, Operator
 from operations_manual import CLUSTER, unfollowed
 
 from seriatim.auth.keys import read_key
@@ -26,8 +26,7 @@ from seriatim.journal.format.layout import scan, segment_path
 from seriatim.journal.storage.claims import readers
 from seriatim.tools.drill.years.venue import DrillVenue
 from seriatim.tools.traders.base import TIMEOUT_S
-from seriatim.venue.supervisor.driver import fresh_aeron_dir
-from seriatim.venue.supervisor.process import SupervisedProcess, start_together
+from seriatim.venue.supervisor.process import start_together
 from tests.bus.bus_help import has_logged
 from tests.command_line import output_of, run_main, run_process
 from tests.waiting import wait_for
@@ -42,37 +41,24 @@ HERE = " venue", " ."
 """The current directory is that of member 2's machine."""
 
 
-class Machine:
+def machine_of(operator: Operator, member: int, source: Path = Path("venue")) -> Machine:
     """A member's machine, with the four processes that the page prints for member 2."""
-
-    def __init__(self, operator: Operator, member: int, source: Path = Path("venue")) -> None:
-        self.folder, self.aeron_dir = Path("." if member == 2 else f"machine-{member}"), fresh_aeron_dir()
-        self.journal = self.folder / f"member-{member}/journal"
-        self.folder.mkdir(exist_ok=True)
-        for name in ("cluster.toml", "ca.pem", "operator.key"):
-            shutil.copy(source / name, self.folder)
-        shutil.move(source / f"member-{member}", self.folder)
-        operator.stack.callback(shutil.rmtree, self.aeron_dir, ignore_errors=True)
-        processes = []
-        for line in list(operator.read("separate-processes", "Start"))[:4]:
-            line = operator.follow(line).replace("member-2", f"member-{member}")  # noqa: PLW2901
-            words = shlex.split(line)[1:]
-            processes.append(process := SupervisedProcess(words, environment=POISON))
-            process.command = ["env", "-C", str(self.folder), *command_line(words, self.aeron_dir)]
-            operator.stack.callback(process.close)
-        self.driver, self.member, self.recorder, self.publisher = processes
+    machine = new_machine(operator, source, f"member-{member}", HOME if member == 2 else None)
+    lines = map(operator.follow, operator.read("separate-processes", "Start")[:4])
+    machine.add((line.replace("member-2", f"member-{member}") for line in lines), f"member-{member}/journal", POISON)
+    return machine
 
 
 class ClusterVenue(DrillVenue):
     """The drill's venue, with the cluster in place of its node and recorder."""
 
     def __init__(self, operator: Operator) -> None:
-        self.machines = {member: Machine(operator, member) for member in IDS}
+        self.machines = {member: machine_of(operator, member) for member in IDS}
         home = self.machines[2]
         with patch.dict(os.environ, POISON):
             super().__init__(home.journal, Path("log"), home.aeron_dir, operator.stores, snapshot_every=30)
         self.node.key = read_key(Path("operator.key"))
-        self.processes |= {"node": home.member, "recorder": home.recorder, "marketdata": home.publisher}
+        self.processes |= {name: home.processes[name] for name in ("node", "recorder", "marketdata")}
         self.fix.command += [*KEY, "--cluster", "cluster.toml"]
         self.http_file = home.journal.with_name("http.toml")
         with self.http_file.open("a") as file:
@@ -83,8 +69,8 @@ class ClusterVenue(DrillVenue):
         return venue_config("cluster.toml", reconnect_s=2 * TIMEOUT_S, **settings)
 
     def start(self, *, take_back: bool = False) -> None:
-        for stage in ("driver", "member", "recorder", "publisher"):
-            processes = (getattr(machine, stage) for machine in self.machines.values())
+        for stage in ("driver", "node", "recorder", "marketdata"):
+            processes = (machine.processes[stage] for machine in self.machines.values())
             start_together(process for process in processes if not process.is_running)
         super().start(take_back=take_back)
 
@@ -138,7 +124,7 @@ def rolling_upgrade(operator: Operator, venue: ClusterVenue) -> None:
         leader = settled_status(venue)["leader"]
         for member in sorted(IDS, key=lambda member: member == leader):
             machine = venue.machines[member]
-            for process in (machine.publisher, machine.recorder, machine.member):
+            for process in (machine.processes["marketdata"], machine.processes["recorder"], machine.member):
                 process.stop()
             del machine.member.command[-len(OLD_LOGIC) :]
             venue.start()
@@ -183,7 +169,7 @@ def skip_a_poison_command(operator: Operator, venue: ClusterVenue) -> None:
 
         wait_for(is_skipped_everywhere)
         for machine in venue.machines.values():  # these may have crashed on the command, or be about to
-            machine.recorder.kill(), machine.publisher.kill()
+            machine.processes["recorder"].kill(), machine.processes["marketdata"].kill()
         venue.start()
         settled_status(venue)
 
@@ -230,16 +216,14 @@ def change_members(operator: Operator, command: str) -> None:
 
 
 def start_new_member(operator: Operator, venue: ClusterVenue, member: int) -> None:
-    venue.machines[member] = Machine(operator, member, Path())
+    venue.machines[member] = machine_of(operator, member, Path())
     venue.start()
     wait_for(lambda: member in status()["voters"])
     settled_status(venue)
 
 
 def lose(venue: ClusterVenue, member: int) -> None:
-    machine = venue.machines.pop(member)
-    for process in (machine.publisher, machine.recorder, machine.member, machine.driver):
-        process.kill()
+    (machine := venue.machines.pop(member)).lose()
     shutil.rmtree(machine.folder)
 
 

@@ -40,7 +40,7 @@ class Machines(Venue):
     def __init__(self, folder: Path) -> None:
         timeouts = {"election_timeout_ms": 2_000, "stall_timeout_ms": 30_000}
         gateways = {name: ("--config", f"{name}.toml") for name in ("http", "fix")}
-        super().__init__(folder, members=3, with_recorders=True, **timeouts, **gateways)
+        super().__init__(folder, members=3, recorder=(), one_recorder=True, **timeouts, **gateways)
         self.followed: set[tuple[tuple[str, str], str]] = set()
         cluster = self.cluster
         for member in cluster.members:
@@ -49,7 +49,6 @@ class Machines(Venue):
             shutil.copy(cluster.key_file, f"machine-{member.id}")
             member.command += self._files(member.id)
         self.channel = cluster.config.member(1).recorder
-        self.recorders = [self.add("recorder", cluster.recorders()[1])]
         self.recorder.command += [*self._files(1), "--log-file", "recorder.log"]
         table = f'[venue]\ncluster = "{cluster.file}"\nkey-file = "machine-1/operator.key"\nrecorder = "{self.channel}"'
         head = f"outage-timeout-s = 600\n{table}\n"

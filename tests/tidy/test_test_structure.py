@@ -26,6 +26,14 @@ PARTS = {
 """For the subcommand of each part of a venue, the other calls that create one."""
 WHOLE_VENUE = "up"
 LAUNCHERS = {"Popen", "SupervisedProcess"}
+BUILDERS = {"DrillVenue", "SupervisedVenue", "ThreadedVenue", "Up", "Venue"}
+UNSEEN = [
+    "tests/cluster/gateway_venue.py: Site",
+    "tests/cluster/hosts.py: Hosts",
+    "tests/cluster/test_rolling_upgrade.py: MixedCluster",
+    "tests/root/growing_venue.py: Machine",
+]
+"""The classes that assemble a venue through other classes or the manual's text, which the search does not follow."""
 
 
 def modules_of_tests() -> list[str]:
@@ -56,13 +64,17 @@ def parts_created(definition: ast.AST) -> set[str]:
 
 
 def assemblers(tree: ast.Module) -> Iterator[str]:
-    """The classes, fixtures and functions that create a node or cluster and another part. A test's own body may start
-    one part beside a node, because that start is what many tests examine.
+    """The classes, fixtures and functions that create a node or cluster and another part, and the builders' subclasses
+    that create or replace a part themselves. A test's own body may start one part beside a node, because that start is
+    what many tests examine.
     """
     for definition in tree.body:
         if isinstance(definition, ast.ClassDef | ast.FunctionDef | ast.AsyncFunctionDef):
             parts = parts_created(definition)
-            if "node" in parts and len(parts) > 1 + definition.name.startswith("test_"):
+            if BUILDERS & set(map(ast.unparse, getattr(definition, "bases", ()))):
+                if parts or "self.processes |=" in ast.unparse(definition):
+                    yield definition.name
+            elif "node" in parts and len(parts) > 1 + definition.name.startswith("test_"):
                 yield definition.name
 
 
@@ -87,6 +99,8 @@ def test_an_import_of_a_test_module_is_found(source: str):
         ("def helper(): subprocess.Popen([*SERIATIM, 'up'])", True),
         ("def helper(): return [SupervisedProcess((name,)) for name in ('node', 'recorder')]", True),
         ("def test_a(): Node(), Recorder(), Publisher()", True),
+        ("class A(Venue):\n    def a(self): self.add_gateway('fix')", True),
+        ("class A(Venue):\n    def __init__(self): super().__init__(fix=())", False),
         ("def test_a(): Node(), Recorder()", False),
         ("def fixture(): Venue(recorder=()).add_gateway('fix')", False),
     ],
@@ -105,4 +119,5 @@ def test_no_test_module_is_imported_by_another_module():
 
 def test_few_classes_and_functions_assemble_a_venue():
     found = [f"{name}: {each}" for name in modules_of_tests() for each in assemblers(syntax_tree(name))]
+    found += UNSEEN
     assert len(found) <= ASSEMBLERS_MAX, "use a builder of tests/venue:\n" + "\n".join(found)

@@ -11,7 +11,7 @@ from seriatim.auth.keys import read_key, write_key
 from seriatim.client import Client
 from seriatim.cluster.clients import client_config
 from seriatim.config import ClientConfig
-from seriatim.venue.supervisor.cluster import SupervisedCluster
+from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.venue.supervisor.helpers import freeze
 from seriatim.venue.supervisor.process import SupervisedProcess
 from seriatim.venue.supervisor.services import PublisherProcess
@@ -35,7 +35,8 @@ class Venue(SupervisedVenue):
     attribute that holds its process. Until the start, a test may edit a process's `command`, or `add` others.
 
     - `members` makes it a cluster, with `cluster_settings` for `new_cluster`; `cluster` is one that exists. Each member
-      has its entry in `recorders` and `publishers`.
+      has its entry in `recorders` and `publishers`. With `one_recorder`, only the first member's recorder runs.
+    - Gateways listen on a free port of `gateway_host`. If that is None, their settings choose the address.
     - `users` maps names to roles. They go into `users.toml`, with a key NAME.key for each and `operator.key`.
     - `listing` holds the commands that define instruments and funds. They precede the start of the other parts.
     - A node embeds the media driver, unless one runs in `aeron_dir` or `separate_driver` is set: that one outlives a
@@ -50,9 +51,11 @@ class Venue(SupervisedVenue):
         recorder: Options | None = None,
         publisher: Options | None = None,
         publisher_in_recorder: bool = False,
+        one_recorder: bool = False,
         fix: Options | None = None,
         http: Options | None = None,
         grpc: Options | None = None,
+        gateway_host: str | None = "127.0.0.1",
         users: Mapping[str, Sequence[str]] | None = None,
         listing: Iterable[Any] = OAK,
         aeron_dir: str = "",
@@ -78,8 +81,11 @@ class Venue(SupervisedVenue):
         self.recorders: list[SupervisedProcess] = []
         self.publishers: list[SupervisedProcess] = []
         self._add_followers(recorder, publisher, publisher_in_recorder)
+        if one_recorder:
+            for member in self.cluster.members[1:]:
+                self.recorders.remove(self.processes.pop(f"recorder {member.id}"))
         self.fix, self.http, self.grpc = (
-            None if options is None else self.add_gateway(protocol, *words(options))
+            None if options is None else self.add_gateway(protocol, *words(options), host=gateway_host)
             for protocol, options in {"fix": fix, "http": http, "grpc": grpc}.items()
         )
 
@@ -117,6 +123,16 @@ class Venue(SupervisedVenue):
     def client(self, user: str = "", **options: Any) -> Client:
         """A client with `client_config`, not connected yet. `options` are those of `Client`."""
         return Client(self.client_config(user), **options)
+
+    def start_added_member(self, node: Options, recorder: Options, publisher: Options) -> SupervisedMember:
+        """Start the newest member of the cluster file, and its recorder with the publisher in it."""
+        grown = SupervisedCluster(self.cluster.file, (*SMALL_SEGMENTS, *words(node)))
+        self.cluster.config, new = grown.config, grown.members[-1]
+        self.cluster.members.append(self.add(f"member {new.id}", new))
+        new.start()
+        recorders = self.cluster.recorders(*words(recorder), marketdata=words(publisher))
+        self.add(f"recorder {new.id}", recorders[new.id]).start()
+        return new
 
     def launch_with(self, launcher: Sequence[str]) -> Self:
         """Prefix every command, for example to run the venue in a network namespace."""

@@ -39,8 +39,8 @@ class TwoHostVenue(Venue):
         (config := folder / "grpc.toml").write_text(f"listen = '{GATEWAY}'\nlisten-beyond-loopback = true\n{tls}")
         node = "--ingress", INGRESS, "--listen-beyond-loopback"
         recorder = "--serve", "aeron:ipc", "--serve", RECORDER, "--listen-beyond-loopback"
-        super().__init__(folder, node=node, recorder=recorder, separate_driver=True)
-        self.gateway = self.add_gateway("grpc", "--config", str(config), host=None)
+        grpc = "--config", config
+        super().__init__(folder, node=node, recorder=recorder, grpc=grpc, gateway_host=None, separate_driver=True)
         self.launch_with(network.launcher(VENUE_HOST))
 
     def trade(self) -> None:
@@ -157,7 +157,7 @@ def test_gateway_and_node_may_be_killed_while_a_client_uses_grpc(venue: TwoHostV
     venue.network.inject(ALL_UDP, PacketFault(lost=1.0))
     desk = venue.desk()
     desk.await_path("grpc")
-    for server in (venue.gateway, venue.node):
+    for server in (venue.grpc, venue.node):
         venue.trade()
         server.kill()
         server.start()
