@@ -27,7 +27,7 @@ from seriatim.schemas import FollowEnd
 INTERVAL_S, PERIODIC_ROWS_PER_S = 1.0, 20_000
 """Minimum time between periodic queries, and their maximum rows per second, which matters in a large venue."""
 PAUSE_S, REQUESTED_ROWS_PER_S = 0.01, 100_000
-"""The same for requested queries. They bound the load that unknown symbols put on the recorder."""
+"""The same for every query that a client causes. They bound the load that clients put on the recorder."""
 RETRY_S = 0.5
 """Minimum time between a failed query and the next, because each new connection allocates log buffers."""
 LINGER_S = 60.0
@@ -40,12 +40,12 @@ NO_WALLETS = "instrument lookup"
 
 QuoteAssets = list[tuple[int, str]]
 """The ids of the funded instruments, each with its quote asset."""
-Listing = tuple[np.ndarray, QuoteAssets]
+_Response = tuple[np.ndarray, QuoteAssets]
 
 
 class _RunningQuery(NamedTuple):
     started_at: float
-    result: Future[Listing | None]
+    result: Future[_Response | None]
     abandoned: threading.Event
 
 
@@ -154,23 +154,23 @@ class InstrumentWatch:
         """Wait for the thread, after `stop`."""
         self._thread.shutdown()
 
-    def _finish(self, started_at: float, result: Callable[[], Listing | None]) -> None:
+    def _finish(self, started_at: float, result: Callable[[], _Response | None]) -> None:
         self.attempted_at = started_at
         try:
-            listing = result()
+            response = result()
         except (SeriatimError, OSError) as error:
             failure = Disconnected(f"the query failed: {error}; try again")
             self.error = error if isinstance(error, SeriatimError) else failure
             self._next_requested_at, self._next_periodic_at = started_at + RETRY_S, started_at + INTERVAL_S
             return
         self.as_of, self.error, self._unanswered_since = started_at, None, math.inf
-        if listing is not None:
-            self.rows = listing[0]
-            self._deliver(*listing)
+        if response is not None:
+            self.rows = response[0]
+            self._deliver(*response)
         self._next_requested_at = started_at + max(PAUSE_S, len(self.rows) / REQUESTED_ROWS_PER_S)
         self._next_periodic_at = started_at + max(INTERVAL_S, len(self.rows) / PERIODIC_ROWS_PER_S)
 
-    def _fetch(self, config: ClientConfig, known: np.ndarray | None, check: Callable[[], None]) -> Listing | None:
+    def _fetch(self, config: ClientConfig, known: np.ndarray | None, check: Callable[[], None]) -> _Response | None:
         """Query the instruments and then the assets, which are thus at least as recent. A periodic query has the
         `known` rows, and returns None if they are unchanged.
         """

@@ -11,14 +11,11 @@ from typing import Generic, TypeVar
 from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim.client._named_sessions import WATCH_INTERVAL_S
 from seriatim.errors import Disconnected, SeriatimError
+from seriatim.gateways.instrument_watch import PAUSE_S, REQUESTED_ROWS_PER_S, RETRY_S
 
 Table = TypeVar("Table", bound=Sized)
 Query = Callable[[RecorderConnectionPool, Callable[[], None]], Table]
 
-PAUSE_S, ROWS_PER_S = 0.01, 100_000
-"""Minimum time between queries, and maximum rows per second. They bound the load that clients put on the recorder."""
-RETRY_S = 0.5
-"""Pause after a failed query, because each new connection allocates log buffers."""
 SILENCE_S = 2.0
 """A recorder that has not responded for this long counts as away."""
 
@@ -43,11 +40,9 @@ class SharedQuery(Generic[Table]):
         self._owns_thread = threads is None
         self._thread, self._stopping = threads or ThreadPoolExecutor(1, "seriatim-query"), threading.Event()
         self._running: asyncio.Task[SeriatimError | None] | None = None
-        self._started_at = self._next_at = self._valid_from = -math.inf
+        self._started_at = self._next_at = -math.inf
         self.as_of = -math.inf
         """The start of the last successful query."""
-        self.unanswered_since = math.inf
-        """The start of the first query after that one."""
 
     def start(self) -> asyncio.Task[SeriatimError | None]:
         """Start a query unless one is running, and return its task."""
@@ -62,10 +57,6 @@ class SharedQuery(Generic[Table]):
             if error is not None and (self._started_at >= since or time.monotonic() > since + SILENCE_S):
                 raise error
 
-    def invalidate(self) -> None:
-        """Disregard the queries that have begun so far."""
-        self.as_of, self._valid_from = -math.inf, time.monotonic()
-
     async def close(self) -> None:
         """End the running query, and wait for it."""
         self._stopping.set()
@@ -77,18 +68,15 @@ class SharedQuery(Generic[Table]):
     async def _run(self) -> SeriatimError | None:
         await asyncio.sleep(max(self._next_at - time.monotonic(), 0))
         self._started_at = time.monotonic()
-        self.unanswered_since = min(self.unanswered_since, self._started_at)
         try:
             self._check_running()
             table = await asyncio.wrap_future(self._thread.submit(self._query, self._pool, self._check_running))
         except (SeriatimError, OSError) as error:
             self._next_at = self._started_at + RETRY_S
             return error if isinstance(error, SeriatimError) else Disconnected(f"the query failed: {error}; try again")
-        self._next_at = self._started_at + max(self._pause_s, len(table) / ROWS_PER_S)
-        self.unanswered_since = math.inf
-        if self._started_at >= self._valid_from:
-            self.as_of = self._started_at
-            self._on_table(table)
+        self._next_at = self._started_at + max(self._pause_s, len(table) / REQUESTED_ROWS_PER_S)
+        self.as_of = self._started_at
+        self._on_table(table)
         return None
 
     def _check_running(self) -> None:

@@ -195,7 +195,7 @@ impl Batches {
         let result = end.as_ref().ok().copied();
         let outcome = end.map_or_else(Outcome::Failed, outcome_of);
         let verdict = match purpose {
-            Some(purpose) => purpose.judge(outcome, orders, codec),
+            Some(purpose) => purpose.on_outcome(outcome, orders, codec),
             None => Verdict::Stands(outcome),
         };
         match (verdict, result) {

@@ -45,7 +45,7 @@ pub fn header_key<'a>(mut values: impl Iterator<Item = &'a [u8]>) -> Result<Opti
     if values.any(|other| other != key) {
         return Err(Problem::invalid("a request may have only one Idempotency-Key"));
     }
-    let invalid = || Problem::invalid(format!("an Idempotency-Key must have 1 to {REQUEST_ID_BYTES_MAX} characters"));
+    let invalid = || Problem::invalid(format!("an Idempotency-Key must have 1 to {REQUEST_ID_BYTES_MAX} bytes"));
     is_valid(key).then_some(Some(key)).ok_or_else(invalid)
 }
 
@@ -205,7 +205,7 @@ impl Attempt {
 
 impl Purpose {
     /// Decides what follows from the command's outcome.
-    pub(super) fn judge(self, outcome: Outcome, orders: &OrderTracker, codec: &Codec) -> Verdict {
+    pub(super) fn on_outcome(self, outcome: Outcome, orders: &OrderTracker, codec: &Codec) -> Verdict {
         let Self { key, is_no_op, step } = self;
         let outcome = match outcome {
             Outcome::Failed(Problem { status: 504, .. }) if is_no_op => Outcome::Failed(Problem::venue_busy()),
