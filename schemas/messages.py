@@ -467,7 +467,8 @@ class RejectReason(IntEnum):
     INVALID_CALENDAR = 52  # the calendar is invalid or exceeds a limit, or another session has started a draft
     UNKNOWN_CALENDAR = 53  # no calendar has this name
     INSTRUMENT_DELISTED = 60  # the instrument has been delisted
-    INSTRUMENT_AMENDED = 61  # the instrument's symbol, tick size or lot size has changed; fetch its new terms and retry
+    # the instrument's symbol, tick size or lot size has changed; fetch its new terms, and send a new command
+    INSTRUMENT_AMENDED = 61
     # the new id is not above the old one, a size is too far from an earlier one, or the instrument was amended too
     # often
     INVALID_AMENDMENT = 62

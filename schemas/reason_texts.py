@@ -59,7 +59,7 @@ REJECT_TEXTS = {
     RejectReason.INVALID_CALENDAR: "the calendar is invalid or exceeds a limit, or another session has started a draft",
     RejectReason.UNKNOWN_CALENDAR: "no calendar has this name",
     RejectReason.INSTRUMENT_DELISTED: "the instrument has been delisted",
-    RejectReason.INSTRUMENT_AMENDED: "the instrument's symbol, tick size or lot size has changed; fetch its new terms and retry",
+    RejectReason.INSTRUMENT_AMENDED: "the instrument's symbol, tick size or lot size has changed; fetch its new terms, and send a new command",
     RejectReason.INVALID_AMENDMENT: "the new id is not above the old one, a size is too far from an earlier one, or the instrument was amended too often",
     RejectReason.INSUFFICIENT_FUNDS: "insufficient funds; reduce the size, cancel open orders or deposit more",
     RejectReason.UNKNOWN_ASSET: "the asset is not defined; check its name, or define it first",

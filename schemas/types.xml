@@ -244,7 +244,7 @@
         <validValue name="InvalidCalendar" description="the calendar is invalid or exceeds a limit, or another session has started a draft">52</validValue>
         <validValue name="UnknownCalendar" description="no calendar has this name">53</validValue>
         <validValue name="InstrumentDelisted" description="the instrument has been delisted">60</validValue>
-        <validValue name="InstrumentAmended" description="the instrument's symbol, tick size or lot size has changed; fetch its new terms and retry">61</validValue>
+        <validValue name="InstrumentAmended" description="the instrument's symbol, tick size or lot size has changed; fetch its new terms, and send a new command">61</validValue>
         <validValue name="InvalidAmendment" description="the new id is not above the old one, a size is too far from an earlier one, or the instrument was amended too often">62</validValue>
         <validValue name="InsufficientFunds" description="insufficient funds; reduce the size, cancel open orders or deposit more">63</validValue>
         <validValue name="UnknownAsset" description="the asset is not defined; check its name, or define it first">64</validValue>

@@ -73,5 +73,5 @@ def _define(client: Client, terms: Instrument, taken: set[int]) -> int:
             return instrument
     raise ConfigError(
         f"the venue has {terms.symbol} with a different tick size, lot size or id from the journal's: run "
-        "`seriatim recorder` beside its node, so that its terms can be looked up and prices converted"
+        "the venue with `seriatim up`, so that its terms can be looked up and prices converted"
     )

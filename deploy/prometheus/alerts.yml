@@ -2,6 +2,7 @@
 # Scrape each venue in a job of its own, at least once a minute.
 # docs/operations/troubleshooting.md has more on each alert. The venue's log is the output of `seriatim up`, under
 # systemd `journalctl -u seriatim-host`. Each line names its process in the field `component`.
+# VENUE stands for the directory of a venue or host.
 groups:
   - name: seriatim
     rules:
@@ -63,7 +64,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: Commands arrive faster than they are persisted; back pressure starts at 32 pending blocks
-          action: Find the slow stage with `seriatim top`. Stop a flooding client with `seriatim admin session kill`.
+          action: Find the slow stage with `seriatim top`. Stop a flooding client with `seriatim admin session kill SESSION`.
 
       - alert: VenueNearCapacity
         expr: seriatim_node_table_entries / seriatim_node_table_capacity > 0.8
@@ -71,7 +72,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: The table {{ $labels.table }} is more than 80% full
-          action: See what frees its entries in docs/reference/engine-limits.md, and their owners with `seriatim admin show`.
+          action: See what frees its entries in docs/reference/engine-limits.md, and their owners with `seriatim admin show VENUE/journal`.
 
       - alert: RecorderDown
         expr: seriatim_recorder_up == 0 and max_over_time(seriatim_recorder_up[1d]) == 1
@@ -189,7 +190,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: A settings file has entries that are not in effect as written
-          action: Run `seriatim admin settings diff` on that file. Correct it and reload, or impose it with `apply`.
+          action: Run `seriatim admin settings diff FILE` on that file. Correct it and reload, or impose it with `apply`.
 
       - alert: CertificateExpiring
         expr: seriatim_config_certificate_expiry_seconds - time() < 14 * 86400
@@ -224,7 +225,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: The cluster has no leader, so trading has stopped
-          action: Run `seriatim cluster status`, and start or reconnect a majority of the members.
+          action: Run `seriatim cluster status VENUE`, and start or reconnect a majority of the members.
 
       - alert: FrequentElections
         expr: max by (job) (max_over_time(seriatim_node_term[15m]) - min_over_time(seriatim_node_term[15m])) > 5
@@ -239,7 +240,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: A member is stopped, unreachable or copying segments, so the cluster tolerates one failure less
-          action: Run `seriatim cluster status`, then start the host in the label `peer`, or replace it with `seriatim cluster join --replace`.
+          action: Run `seriatim cluster status VENUE`, then start the host in the label `peer`, or replace it with `seriatim cluster join --replace`.
 
       - alert: TooFewVoters
         # The delay gives a new cluster or a replacement time to catch up. MemberDown covers voters that are absent.
@@ -248,7 +249,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: The cluster has fewer than three voters, so it survives no failure
-          action: Run `seriatim cluster status`. Start any learner, or add hosts with `seriatim cluster join`.
+          action: Run `seriatim cluster status VENUE`. Start any learner, or add hosts with `seriatim cluster join`.
 
       - alert: MemberBehind
         # The offset must reach an earlier scrape: a healthy follower is always slightly behind.
@@ -267,7 +268,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: A member does not do its job, because of its disk, its network or blocks that it lacks
-          action: Run `seriatim cluster status`, which names the cause. The member resumes automatically.
+          action: Run `seriatim cluster status VENUE`, which names the cause. The member resumes automatically.
 
       - alert: MemberClocksDiffer
         expr: >-
@@ -285,7 +286,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: A member or standby has a damaged segment that it has not been able to repair
-          action: Run `seriatim cluster status`, and start or reconnect the other members. Check its log and its disk.
+          action: Run `seriatim cluster status VENUE`, and start or reconnect the other members. Check its log and its disk.
 
       - alert: StandbyBehind
         expr: seriatim_standby_behind_seconds > 30 or seriatim_standby_members_reached == 0
@@ -293,7 +294,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: A standby is over 30 s behind or reaches no member, so the loss of the main site would cost more orders
-          action: Run `seriatim cluster status` on its machine, then check its log, its disk and the link between the sites.
+          action: Run `seriatim cluster status VENUE` on its machine, then check its log, its disk and the link between the sites.
 
       - alert: StandbyDown
         expr: max_over_time(seriatim_standby_members_reached[1d]) unless seriatim_standby_members_reached

@@ -151,7 +151,7 @@ def _snapshot_hold(folder: Path) -> Hold:
 
 
 def _too_few_snapshots(count: int) -> str:
-    return f"it has {count or 'no'} valid snapshots and needs {SNAPSHOTS_MIN}: `seriatim recorder` takes them"
+    return f"it has {count or 'no'} valid snapshots and needs {SNAPSHOTS_MIN}: the venue's recorder takes them"
 
 
 def _snapshot_problem(reader: JournalReader, key: bytes) -> str:
@@ -189,7 +189,7 @@ def _log_problem(folder: Path, last_seq: int, *, is_archived: bool) -> str:
                 return problem
     if event_logs or is_archived:
         return ""
-    return "no event log holds its events: run `seriatim recorder`, or specify an archive"
+    return "no event log holds its events: start the venue with `seriatim up`, or specify an archive"
 
 
 def _coverage_problem(log: Path, first_seq: int, last_seq: int) -> str:

@@ -113,7 +113,7 @@ class Node(NodeLifecycle):
                 check_clock(self.config, self._writer.position)
             if self._writer.recovery.unclean:
                 log.warning(
-                    "unclean shutdown detected: with relaxed durability, the last acknowledged commands may be lost"
+                    "unclean shutdown detected: no acknowledged command is lost, unless the durability was `relaxed`"
                 )
             replica, self.replayed = recover_replica(self.config, self._on_replay)
             previous_version = replica.state.logic_version

@@ -157,7 +157,7 @@ def test_converting_tick_and_lot_sizes_requires_a_recorder(tmp_path: Path):
     )
     with SupervisedNode(options=("--segment-mib", "2")) as node:
         node.administer(Instrument(7, "OAK", Decimal("0.25"), Decimal("0.1")))
-        assert "run `seriatim recorder`" in error_of("journal", "play", journal, "--aeron-dir", node.aeron_dir)
+        assert "with `seriatim up`" in error_of("journal", "play", journal, "--aeron-dir", node.aeron_dir)
         with recorder_of(node, tmp_path / "events"):
             result = play(node, journal, "--symbol", "OAK")
         assert (result["off_grid"], result["already_filled"]) == (1, 0)

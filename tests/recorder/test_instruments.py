@@ -35,7 +35,7 @@ def test_any_user_gets_all_instruments_including_one_just_defined(tmp_path: Path
         assert list(fetch_instruments(trader_config)) == [
             Instrument(number, f"TREE{number}", Decimal("0.01"), Decimal(1)) for number in (3, 7, 12)
         ]
-        with pytest.raises(FollowRefused) as refused:
+        with pytest.raises(FollowRefused, match="check the user and the key") as refused:
             instruments(ClientConfig(aeron_dir=aeron_dir, recorder=IPC, user="desk", key=b"another's"))
         assert refused.value.reason is FollowEnd.DENIED
 

@@ -95,8 +95,11 @@ def blocks(page: str) -> Iterator[Block]:
         yield Block(match[1], match[2], prints)
 
 
-def parse(words: list[str]) -> None:
-    """Parse `seriatim` arguments. Raise click.UsageError if they are invalid, AssertionError for an unknown command."""
+def parse(words: list[str]) -> list[str | None]:
+    """Parse `seriatim` arguments, and return the names of the required ones that are missing.
+
+    Raise click.UsageError if they are invalid, AssertionError for an unknown command.
+    """
     command: click.Command = cli
     context = click.Context(cli, info_name="seriatim")
     while isinstance(command, click.Group) and words and not words[0].startswith("-"):
@@ -105,7 +108,9 @@ def parse(words: list[str]) -> None:
             break  # as in `seriatim service MODULE:CLASS`
         assert subcommand is not None, f"there is no command {words[0]!r} of {context.command_path}"
         command, context, words = subcommand, click.Context(subcommand, context, info_name=words[0]), words[1:]
-    command.make_parser(context).parse_args(list(words))
+    values, _, _ = command.make_parser(context).parse_args(list(words))
+    required = (each.name for each in command.params if isinstance(each, click.Argument) and each.required)
+    return [name for name in required if not isinstance(values.get(name), str | tuple)]
 
 
 def pattern_of(line: str) -> str:

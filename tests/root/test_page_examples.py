@@ -6,7 +6,7 @@ from pathlib import Path
 
 import click
 import pytest
-from page_reader import BLOCK, Reader, blocks, pages, parse
+from page_reader import BLOCK, ROOT, Reader, blocks, pages, parse
 
 from tests.dataset.scripted_day import trading_day
 
@@ -43,6 +43,13 @@ def test_inline_commands_name_only_existing_options(page: str):
     for words in INLINE_COMMAND.findall(pages()[page].read_text()):
         with suppress(click.BadOptionUsage):  # a sentence may name an option without its value
             parse(words.split())
+
+
+@pytest.mark.parametrize("file", ["docs/operations/troubleshooting.md", "deploy/prometheus/alerts.yml"])
+def test_a_command_for_an_emergency_has_all_its_arguments(file: str):
+    steps = re.findall(r"(?:with|Run|run|\.)\s`seriatim ([^`]+)`", (ROOT / file).read_text())
+    assert steps
+    assert not [step for step in steps if not step.startswith(("up", "cluster join")) and parse(step.split())]
 
 
 @pytest.mark.parametrize(

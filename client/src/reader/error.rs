@@ -42,7 +42,10 @@ impl ReadError {
 
     pub(crate) fn query_refused(what: &str, reason: FollowEnd) -> Self {
         let advice = match reason {
+            FollowEnd::Denied => "; check the user and the key, which may have been revoked",
+            FollowEnd::NotAllowed => "; check that the user is enabled, and has a role that may read this",
             FollowEnd::TooMany => "; run fewer queries at once",
+            FollowEnd::Failed => "; see the recorder's log output",
             _ => "",
         };
         Self::Refused { reason, message: format!("a recorder refused to serve {what}: {}{advice}", snake_case(reason)) }

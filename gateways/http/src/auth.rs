@@ -125,7 +125,7 @@ impl ApiKeys {
     /// Returns the permissions of the key that a client has presented.
     pub fn authenticate(&mut self, presented: Option<&KeyHash>) -> Result<&mut ApiKey, Refusal> {
         const NO_KEY: &str = "no API key; send one as `Authorization: Bearer KEY`";
-        const WRONG_KEY: &str = "unknown API key; ask the venue for one, or run `seriatim admin api-key add`";
+        const WRONG_KEY: &str = "unknown or revoked API key; ask the venue's operator for one";
         let hash = presented.ok_or_else(|| refusal(401, "no_key", NO_KEY, 0))?;
         self.0.get_mut(hash).ok_or_else(|| refusal(401, "wrong_key", WRONG_KEY, 0))
     }

@@ -60,7 +60,7 @@ pub fn reject_text(reason: RejectReason) -> &'static str {
         RejectReason::InvalidCalendar => "the calendar is invalid or exceeds a limit, or another session has started a draft",
         RejectReason::UnknownCalendar => "no calendar has this name",
         RejectReason::InstrumentDelisted => "the instrument has been delisted",
-        RejectReason::InstrumentAmended => "the instrument's symbol, tick size or lot size has changed; fetch its new terms and retry",
+        RejectReason::InstrumentAmended => "the instrument's symbol, tick size or lot size has changed; fetch its new terms, and send a new command",
         RejectReason::InvalidAmendment => "the new id is not above the old one, a size is too far from an earlier one, or the instrument was amended too often",
         RejectReason::InsufficientFunds => "insufficient funds; reduce the size, cancel open orders or deposit more",
         RejectReason::UnknownAsset => "the asset is not defined; check its name, or define it first",
