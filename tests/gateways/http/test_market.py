@@ -267,6 +267,7 @@ def send_raw(venue: MarketVenue, sent: bytes) -> bytes:
     [
         ("GET / HTTP/1.1", "400 .*}"),
         ("GET / HTTP/1.1\r\nHost: x\r\nHost: y", "400 .*}"),
+        ("GET / HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer srt_eve", "401 .*\r\nWWW-Authenticate: Bearer\r\n.*}"),
         ("POST / HTTP/1.1\r\nHost: x", "405 .*\r\nAllow: GET, HEAD\r\n.*}"),
         ("HEAD / HTTP/1.1\r\nHost: x", "426 .*\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n.*\r\n\r\n"),
     ],

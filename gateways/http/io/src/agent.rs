@@ -158,7 +158,7 @@ impl WebSocketAgent {
         });
         let mut news = Vec::new();
         self.shared.customer_keys.poll(|posted| news = posted);
-        self.apply_key_news(&news);
+        let looked_up = self.apply_key_news(&news);
         for peer in self.accepted.drain(..) {
             let (id, mut client) = (peer.id, WebSocketClient::new(peer, now_ns));
             if self.clients.len() >= self.clients_max {
@@ -192,30 +192,38 @@ impl WebSocketAgent {
             self.pending_writes.push(id);
         }
         self.ready = still_ready;
+        if let Some(count) = looked_up {
+            self.end_lookups(count);
+        }
     }
 
-    fn apply_key_news(&mut self, news: &[KeyNews]) {
-        let (mut has_revoked, mut looked_up) = (false, 0);
+    /// Changes the customers' keys, and returns the number of lookups that have ended, if that is among the news.
+    fn apply_key_news(&mut self, news: &[KeyNews]) -> Option<u64> {
+        let (mut has_revoked, mut looked_up) = (false, None);
         for each in news {
             match each {
                 KeyNews::Issued(hash) => _ = self.policy.customer_keys.insert(*hash),
                 KeyNews::Revoked(hash) => has_revoked |= self.policy.customer_keys.remove(hash),
-                KeyNews::LookedUp(number) => looked_up = looked_up.max(*number),
+                KeyNews::LookedUp(number) => looked_up = Some(*number),
             }
         }
         if has_revoked {
             self.clients.values_mut().for_each(|client| client.close_if_revoked(&self.policy));
             self.pending_writes.extend(self.clients.keys());
         }
-        if looked_up > 0 {
-            self.pending_lookups.retain(|id, number| {
-                if *number <= looked_up {
-                    self.clients.entry(*id).and_modify(|client| client.end_lookup(&self.policy));
-                    self.ready.push(*id);
-                }
-                *number > looked_up
-            });
-        }
+        looked_up
+    }
+
+    /// Lets waiting clients continue. They are read in the next cycle, so that a refusal is written first.
+    fn end_lookups(&mut self, count: u64) {
+        self.pending_lookups.retain(|id, number| {
+            if *number <= count {
+                self.clients.entry(*id).and_modify(|client| client.end_lookup(&self.policy));
+                self.pending_writes.push(*id);
+                self.ready.push(*id);
+            }
+            *number > count
+        });
     }
 
     /// Queues updates for clients. This holds the books' lock, which blocks their writer, so nothing is sent here.

@@ -177,13 +177,14 @@ impl WebSocketClient {
         matches!(self.lookup, KeyLookup::Waiting(_)) && !self.is_closing
     }
 
-    /// Continues once `policy` has every key that was issued before the client presented its own. Read it next.
+    /// Continues once `policy` has every key that was issued before the client presented its own.
     pub fn end_lookup(&mut self, policy: &ClientPolicy) {
         if let KeyLookup::Waiting(Some(text)) = std::mem::replace(&mut self.lookup, KeyLookup::Done)
             && !self.is_closing
         {
             self.on_request(&text, policy);
         }
+        while self.close_reason.is_none() && self.process(policy) {}
     }
 
     /// Reads the socket through `buffer` and processes the input. Returns true if there may be more.
