@@ -91,7 +91,7 @@ def replace(lost: Machine, working: Machine, new: Machine) -> None:
 
 
 def restore(source: Machine, target: Machine) -> None:
-    _, (*lines, up) = commands_of("journal", "On a cluster")
+    _, lines, (up,) = commands_of("journal", "On a cluster")
     shutil.rmtree(target.folder / "venue")
     shutil.copytree(source.folder / "my-backup", target.folder / "my-backup")
     for line in lines:
