@@ -75,6 +75,14 @@ def examples() -> Iterator[str]:
 
 
 EXAMPLES = set(examples())
+ROTATE_API_KEY = "seriatim admin api-key rotate admin new-api.key"
+DIAGNOSES = (
+    "seriatim doctor my-venue",
+    "seriatim admin show my-venue/journal",
+    "seriatim admin settings diff my-venue/venue.toml",
+    "seriatim journal info my-venue/journal",
+    "seriatim journal verify my-venue/journal",
+)
 
 TESTED_ELSEWHERE = {
     "seriatim cluster rotate-authority venue": (
@@ -82,9 +90,11 @@ TESTED_ELSEWHERE = {
     ),
     **dict.fromkeys(
         lines_of(("cluster", "Three hosts"), ("cluster", "Admit clients"), ("membership", "Replace a member"))
-        + lines_of(("journal", "On a cluster")),
+        + lines_of(("journal", "On a cluster"))
+        + [ROTATE_API_KEY, "seriatim cluster status my-venue", "seriatim cluster token my-venue"],
         "root/test_three_hosts.py::test_three_hosts_behind_firewalls_are_set_up_replaced_and_restored",
     ),
+    **dict.fromkeys(DIAGNOSES, "root/test_page_examples.py::test_the_diagnoses_run_beside_a_venue"),
     "seriatim up my-cluster --nodes 3": (
         "tools/test_up.py::test_a_cluster_trades_restarts_its_killed_leader_and_continues_in_the_next_run"
     ),

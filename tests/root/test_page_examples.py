@@ -6,7 +6,8 @@ from pathlib import Path
 
 import click
 import pytest
-from page_reader import BLOCK, ROOT, Reader, blocks, pages, parse
+from operations_manual import DIAGNOSES
+from page_reader import BLOCK, ROOT, Block, Reader, blocks, pages, parse
 
 from tests.dataset.scripted_day import trading_day
 
@@ -50,6 +51,14 @@ def test_a_command_for_an_emergency_has_all_its_arguments(file: str):
     steps = re.findall(r"(?:with|Run|run|\.)\s`seriatim ([^`]+)`", (ROOT / file).read_text())
     assert steps
     assert not [step for step in steps if not step.startswith(("up", "cluster join")) and parse(step.split())]
+
+
+def test_the_diagnoses_run_beside_a_venue(tmp_path: Path):
+    (tmp_path / "my-venue").mkdir()
+    (tmp_path / "my-venue/venue.toml").write_text("[instrument.OAK]\ntick-size = 0.01\nlot-size = 1\n")
+    with Reader(tmp_path, checks_commands=True) as reader:
+        reader.run(Block("sh", "\n".join(("seriatim up my-venue", *DIAGNOSES)), None))
+        reader.stop_servers()
 
 
 @pytest.mark.parametrize(

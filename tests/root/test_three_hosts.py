@@ -13,7 +13,7 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
-from operations_manual import SECTIONS, commands_of, outputs_of
+from operations_manual import ROTATE_API_KEY, SECTIONS, commands_of, outputs_of
 from page_reader import check_excerpt
 
 from seriatim.tools.network.namespaces import Network
@@ -130,4 +130,7 @@ def test_three_hosts_behind_firewalls_are_set_up_replaced_and_restored(tmp_path:
         with network.inside(4):
             wait_for(lambda: request(9464, "/ready")[0] == 200)
         fourth.run("seriatim admin halt --all --resume")
+        trade_on(4)
+        fourth.run(ROTATE_API_KEY)
+        key = (fourth.folder / "new-api.key").read_text().strip()
         trade_on(4)
