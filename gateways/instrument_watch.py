@@ -22,14 +22,11 @@ from seriatim.client._instruments import query_instruments
 from seriatim.config import ClientConfig
 from seriatim.engine.terms import LISTING_WITH_MINIMUMS
 from seriatim.errors import Disconnected, FollowRefused, SeriatimError
+from seriatim.gateways.query_pacing import RETRY_S, pause_after
 from seriatim.schemas import FollowEnd
 
 INTERVAL_S, PERIODIC_ROWS_PER_S = 1.0, 20_000
 """Minimum time between periodic queries, and their maximum rows per second, which matters in a large venue."""
-PAUSE_S, REQUESTED_ROWS_PER_S = 0.01, 100_000
-"""The same for every query that a client causes. They bound the load that clients put on the recorder."""
-RETRY_S = 0.5
-"""Minimum time between a failed query and the next, because each new connection allocates log buffers."""
 LINGER_S = 60.0
 """Time for which a gateway keeps watching after its last use."""
 RESUME_TIMEOUT_S = 1.0
@@ -167,7 +164,7 @@ class InstrumentWatch:
         if response is not None:
             self.rows = response[0]
             self._deliver(*response)
-        self._next_requested_at = started_at + max(PAUSE_S, len(self.rows) / REQUESTED_ROWS_PER_S)
+        self._next_requested_at = started_at + pause_after(len(self.rows))
         self._next_periodic_at = started_at + max(INTERVAL_S, len(self.rows) / PERIODIC_ROWS_PER_S)
 
     def _fetch(self, config: ClientConfig, known: np.ndarray | None, check: Callable[[], None]) -> _Response | None:

@@ -1,7 +1,6 @@
 """The `seriatim` command."""
 
 import io
-import select
 import signal
 import sys
 from collections.abc import Callable
@@ -10,6 +9,7 @@ import click
 
 from seriatim._common.base_error import SeriatimError
 from seriatim.tools.groups import LazyGroup
+from seriatim.tools.output import is_output_closed
 from seriatim.venue.runtime.signals import INTERRUPTED, Terminated, exit_on_interrupt, raise_on_terminate
 
 PIPE_CLOSED = 128 + signal.SIGPIPE
@@ -128,12 +128,6 @@ def main(*, on_loaded: Callable[[], None] | None = None) -> None:
             raise
         print_error(error)
         sys.exit(1)
-
-
-def is_output_closed() -> bool:
-    """True if the standard output is a pipe whose reader has gone."""
-    (poller := select.poll()).register(1, 0)
-    return any(events & select.POLLERR for _, events in poller.poll(0))
 
 
 def print_error(error: Exception) -> None:

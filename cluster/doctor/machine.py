@@ -30,7 +30,9 @@ FREE_DISK_BYTES_MIN = 2 * 10**9
 FLUSHES, FLUSH_BYTES, FLUSH_PAUSE_S = 15, 4_096, 0.01
 """Few small flushes, with pauses, so that a running node's commits hardly wait for them."""
 NODE_MEMORY_BYTES, MEMBER_MEMORY_BYTES = 256 << 20, 512 << 20
-"""Shared memory for `seriatim up`. Its start took up to 89 MiB for a single node, and 352 MiB for a member."""
+"""Shared memory for `seriatim up`. Its start takes up to 89 MiB for a single node, and 352 MiB for a member. The rest
+is for subscriptions and queries, of which each takes 27 MiB.
+"""
 SPARE_MEMORY_BYTES = CLIENT_BYTES + 3 * FOLLOWER_TERM_BYTES
 """Shared memory for one more client, which also recovers events from the recorder."""
 SOCKET_BUFFER_BYTES = 128 << 10

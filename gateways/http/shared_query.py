@@ -11,7 +11,7 @@ from typing import Generic, TypeVar
 from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim.client._named_sessions import WATCH_INTERVAL_S
 from seriatim.errors import Disconnected, SeriatimError
-from seriatim.gateways.instrument_watch import PAUSE_S, REQUESTED_ROWS_PER_S, RETRY_S
+from seriatim.gateways.query_pacing import RETRY_S, pause_after
 
 Table = TypeVar("Table", bound=Sized)
 Query = Callable[[RecorderConnectionPool, Callable[[], None]], Table]
@@ -35,7 +35,7 @@ class SharedQuery(Generic[Table]):
         is_watch: bool = False,
         threads: ThreadPoolExecutor | None = None,
     ) -> None:
-        self._pause_s = WATCH_INTERVAL_S if is_watch else PAUSE_S
+        self._interval_s = WATCH_INTERVAL_S if is_watch else 0.0
         self._query, self._pool, self._on_table = query, pool, on_table
         self._owns_thread = threads is None
         self._thread, self._stopping = threads or ThreadPoolExecutor(1, "seriatim-query"), threading.Event()
@@ -74,7 +74,7 @@ class SharedQuery(Generic[Table]):
         except (SeriatimError, OSError) as error:
             self._next_at = self._started_at + RETRY_S
             return error if isinstance(error, SeriatimError) else Disconnected(f"the query failed: {error}; try again")
-        self._next_at = self._started_at + max(self._pause_s, len(table) / REQUESTED_ROWS_PER_S)
+        self._next_at = self._started_at + max(self._interval_s, pause_after(len(table)))
         self.as_of = self._started_at
         self._on_table(table)
         return None

@@ -23,15 +23,19 @@ DIFFERENCES_SHOWN = 20
 
 
 class JournalCheck:
-    """A comparison with a journal. Its methods return the first compared seq, and one more difference than is shown."""
+    """A comparison with a journal. Its methods return the first compared seq, and one more difference than is shown.
+
+    It takes its snapshots from the first of `roots` that has any of the service.
+    """
 
     def __init__(
-        self, new_service: Callable[[], Service], service: ServiceId, snapshots: Path, journal: Path, key: bytes
+        self, new_service: Callable[[], Service], service: ServiceId, roots: list[Path], journal: Path, key: bytes
     ) -> None:
         Executor(new_service(), *service)  # a mistake in the class is reported before a long replay
         table = journal_table(journal, key)
         self._entry, self._end_seq = table.find(*service) or ServiceEntry(*service), table.seq
-        self._store = SnapshotStore(snapshots, ServiceId(self._entry.name, service.user))
+        stores = [SnapshotStore(root, ServiceId(self._entry.name, service.user)) for root in roots]
+        self._store = next((store for store in stores if store.folder.is_dir()), stores[0])
         self._new_service, self._journal, self._key = new_service, journal, key
 
     def from_start(self) -> tuple[int, list[str]]:

@@ -84,17 +84,23 @@ def test_code_with_other_outputs_continues_after_all_copies_have_stopped_under_t
 
 
 def test_a_comparison_finds_the_venues_snapshots_and_warns_if_it_compares_nothing(venue: Venue):
-    def compare(*options: object):
-        return run_process("service", f"{HOSTED}:AccountV2", "--name=Account", "--against", venue.journal, *options)
+    def compares_outputs(*options: object) -> bool:
+        arguments = f"{HOSTED}:AccountV2", "--name=Account", "--against", venue.journal, *options
+        result = run_process("service", *arguments, cwd=working_directory)
+        assert result.returncode == 0, result.stderr
+        return "nothing was compared" not in result.stderr
 
+    (working_directory := venue.folder / "elsewhere").mkdir()
+    of_venue, local = (folder / "service-snapshots" for folder in (venue.journal.parent, working_directory))
     for service_class in "Account", "AccountV2", "AccountV2":
-        snapshots = f"--snapshots={venue.journal.parent / 'service-snapshots'}"
-        (copy := Copy(venue, service_class, "--name=Account", snapshots)).start()
+        (copy := Copy(venue, service_class, "--name=Account", f"--snapshots={of_venue}")).start()
         ask(venue, b"5")
         assert copy.exit_code() == 0
-    with_snapshots, without = compare(), compare("--snapshots", venue.folder / "none")
-    assert (with_snapshots.returncode, without.returncode) == (0, 0)
-    assert ["nothing was compared" in each.stderr for each in (with_snapshots, without)] == [False, True]
+    assert not compares_outputs("--snapshots", venue.folder / "none")
+    (local / "Other").mkdir(parents=True)
+    assert compares_outputs()
+    (of_venue / "Account").rename(local / "Account")
+    assert compares_outputs(), "a copy that was started by hand keeps its snapshots in the working directory"
 
 
 def test_a_new_version_refuses_a_state_that_misses_inputs(venue: Venue):

@@ -119,5 +119,8 @@ def test_no_test_module_is_imported_by_another_module():
 
 def test_few_classes_and_functions_assemble_a_venue():
     found = [f"{name}: {each}" for name in modules_of_tests() for each in assemblers(syntax_tree(name))]
+    for entry in UNSEEN:
+        name, _, unseen = entry.partition(": ")
+        assert unseen in [getattr(each, "name", None) for each in syntax_tree(name).body], f"remove {entry} from UNSEEN"
     found += UNSEEN
     assert len(found) <= ASSEMBLERS_MAX, "use a builder of tests/venue:\n" + "\n".join(found)

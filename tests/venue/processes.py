@@ -80,10 +80,10 @@ class Venue(SupervisedVenue):
             self._add_single_node(words(node))
         self.recorders: list[SupervisedProcess] = []
         self.publishers: list[SupervisedProcess] = []
-        self._add_followers(recorder, publisher, publisher_in_recorder)
         if one_recorder:
-            for member in self.cluster.members[1:]:
-                self.recorders.remove(self.processes.pop(f"recorder {member.id}"))
+            self.recorders = [self.add("recorder 1", self.cluster.recorders(*words(recorder), *self._users_option)[1])]
+        else:
+            self._add_followers(recorder, publisher, publisher_in_recorder)
         self.fix, self.http, self.grpc = (
             None if options is None else self.add_gateway(protocol, *words(options), host=gateway_host)
             for protocol, options in {"fix": fix, "http": http, "grpc": grpc}.items()

@@ -25,6 +25,7 @@ from seriatim.tools.options.connection import connection_config, connection_opti
 from seriatim.tools.options.moments import FORMS
 from seriatim.tools.options.param_types import Integer, NonEmptyPath
 from seriatim.tools.options.shared import is_given, option
+from seriatim.tools.output import is_output_closed
 from seriatim.tools.output.labels import printable
 from seriatim.tools.output.logs import set_up_logs
 from seriatim.venue.runtime.signals import on_stop, stop_signals
@@ -159,10 +160,10 @@ def _print(
 
 def _write(data: bytes, stopped: Event) -> None:
     """Write to standard output. Raises BrokenPipeError even without data, and Abort if stopped while it is blocked."""
+    if not data and is_output_closed():
+        raise BrokenPipeError
     output, rest = select.poll(), memoryview(data)
     output.register(descriptor := sys.stdout.fileno(), select.POLLOUT)
-    if not data and any(flags & select.POLLERR for _, flags in output.poll(0)):
-        raise BrokenPipeError
     while rest:
         if output.poll(1_000 * CHECK_S):
             rest = rest[os.write(descriptor, rest[: select.PIPE_BUF]) :]

@@ -33,6 +33,8 @@ from seriatim.tools.options.shared import (
     user_option,
 )
 
+_CHOSEN_CLUSTER = f"{__name__}.cluster"
+
 connection_options = stacked(
     driver_option("Directory of the node's media driver"),
     option("--ingress", metavar="CHANNEL", default=IPC, help="The node's Aeron ingress channel."),
@@ -51,17 +53,19 @@ connection_options = stacked(
 )
 
 
-def chosen_cluster(cluster: str | None, aeron_dir: str) -> str | None:
-    """The cluster that `connection_options` mean: that of --cluster, or else this host's, unless a channel is given."""
-    if cluster is None and not (is_given("ingress") or is_given("recorder")):
-        return local_cluster(aeron_dir, ["up"])
-    return cluster
+def chosen_cluster() -> str | None:
+    """The cluster that `connection_config` has chosen for the running command, or None for a single node."""
+    return click.get_current_context().meta[_CHOSEN_CLUSTER]
 
 
 @contextmanager
 def connection_config(*, cluster: str | None, key_file: Path | None, **settings: Any) -> Iterator[ClientConfig]:
-    """Yield the settings for `connection_options`. For a cluster, run a media driver if there is none."""
-    cluster = chosen_cluster(cluster, settings["aeron_dir"])
+    """Yield the settings for `connection_options`. Without --cluster or a channel, they are those of this host's
+    cluster, if it runs one. For a cluster, run a media driver if there is none.
+    """
+    if cluster is None and not (is_given("ingress") or is_given("recorder")):
+        cluster = local_cluster(settings["aeron_dir"], ["up"])
+    click.get_current_context().meta[_CHOSEN_CLUSTER] = cluster
     with ExitStack() as stack:
         if cluster is None:
             config = ClientConfig(key=read_key(key_file), **settings)

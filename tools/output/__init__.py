@@ -2,6 +2,7 @@
 
 import json
 import os
+import select
 import sys
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
@@ -17,6 +18,12 @@ def emit(result: Mapping[str, Any], as_json: bool, title: str = "") -> None:
     from seriatim.tools.output.tables import print_result  # noqa: PLC0415 - rich is slow to import
 
     print_result(result, title)
+
+
+def is_output_closed() -> bool:
+    """True if the standard output is a pipe whose reader has gone."""
+    (poller := select.poll()).register(1, 0)
+    return any(events & select.POLLERR for _, events in poller.poll(0))
 
 
 @contextmanager

@@ -8,8 +8,6 @@ from dataclasses import replace
 from difflib import get_close_matches
 from functools import cached_property, partial
 
-import click
-
 from seriatim._reload.apply import venue_processes
 from seriatim._reload.gateway_clients import TIMEOUT_S, GatewayClient, gateway_clients
 from seriatim._transport.control import local_processes
@@ -153,8 +151,8 @@ class WalletOwners:
 
     def _clients(self, name: str) -> list[GatewayClient]:
         """Ask the venue's gateways on this machine, and those on its members' machines."""
-        config, options = self._config, click.get_current_context().params
-        if (cluster := chosen_cluster(options["cluster"], options["aeron_dir"])) is None:
+        config = self._config
+        if (cluster := chosen_cluster()) is None:
             is_local = IPC in config.ingress_channels
             return list(gateway_clients(venue_processes(config.aeron_dir) if is_local else (), name))
         file = cluster_file_of(cluster)

@@ -49,7 +49,8 @@ class _ServiceName(click.ParamType):
     "--snapshots",
     type=NonEmptyPath(file_okay=False),
     default=SNAPSHOTS,
-    help="Directory for snapshots, which copies and services may share.",
+    help="Directory for snapshots, which copies and services may share. If the default has none of this service, "
+    "--against looks beside the journal.",
 )
 @option(
     "--snapshot-interval",
@@ -107,8 +108,6 @@ def command(
         raise click.UsageError(f"--against reads only the journal; omit {unused[0].opts[0]}.")
     if from_snapshot and against and is_given("snapshots"):
         raise click.UsageError("With --against, --from-snapshot replaces --snapshots.")
-    if against and not is_given("snapshots") and (of_venue := against.absolute().parent / SNAPSHOTS).is_dir():
-        snapshots = of_venue
     if given["with_parent"] and not against:  # a supervisor reads only the log, so the service's prints would block
         os.dup2(sys.stderr.fileno(), sys.stdout.fileno())
         sys.stdout = sys.stderr
@@ -117,9 +116,10 @@ def command(
         service_class = load_class(target)
         service_id = ServiceId(name or service_class.__name__, connection["user"])
         if against is not None:
+            roots = [snapshots] if is_given("snapshots") else [snapshots, against.absolute().parent / SNAPSHOTS]
             with redirect_stdout(sys.stderr):
                 check = JournalCheck(
-                    resetting(service_class), service_id, snapshots, against, read_key(connection["key_file"])
+                    resetting(service_class), service_id, roots, against, read_key(connection["key_file"])
                 )
                 differences = check.from_start() if from_snapshot is None else check.from_file(from_snapshot)
             _print_differences(*differences, as_json=given["as_json"])
