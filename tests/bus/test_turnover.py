@@ -5,6 +5,7 @@ import re
 import time
 from contextlib import closing, suppress
 from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
 
 import numpy as np
@@ -74,8 +75,15 @@ def run_connections(venue: CustomerVenue, api_key: str, name: str) -> None:
                     pass
             firm.log_out()
     for number in range(HTTP_LISTS):
-        response = venue.request(api_key, "/orders", [IOC] * 1_000, **{"Idempotency-Key": f"{name}-{number}"})
-        assert {each["status"] for each in response.body} == {201}
+        wait_for(partial(is_list_placed, venue, api_key, f"{name}-{number}"))
+
+
+def is_list_placed(venue: CustomerVenue, api_key: str, key: str) -> bool:
+    """False if back pressure has held some of its orders back, which a client then sends again."""
+    response = venue.request(api_key, "/orders", [IOC] * 1_000, **{"Idempotency-Key": key})
+    errors = {each["problem"]["error"] for each in response.body if each["status"] != 201}
+    assert errors <= {"venue_busy"}
+    return not errors
 
 
 def run_trades_and_messages(venue: CustomerVenue) -> None:
