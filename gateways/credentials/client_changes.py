@@ -64,10 +64,13 @@ class ClientChanges:
                 self._wanted[name] = ListClient(self._alias(name), owner, digest, self.id)
         self.clients = clients
 
-    def commands(self, logged: Credentials | None, outdated: Collection[str] = ()) -> dict[ListClient, str]:
+    def commands(
+        self, logged: Credentials | None, outdated: Collection[str] = (), revoked: Collection[str] = ()
+    ) -> dict[ListClient, str]:
         """The differences from the log, or else from the last `confirm`. A listing comes with its client's name.
 
-        The removal of an `outdated` client waits, because it would lock the new secret of another gateway.
+        The removal of an `outdated` client waits, because it would lock the new secret of another gateway. A `revoked`
+        one is not listed, because the log would take its secret for a rotation, and then lock the present one.
         """
         changes = changes_between(self._sent, self._wanted)
         if logged is None:
@@ -84,7 +87,7 @@ class ClientChanges:
         waiting = {self._alias(name) for name in outdated if name not in self._wanted}
         kept |= {pair for pair in gone if pair[0] in waiting}
         commands = {ListClient(*pair, gone[pair], self.id, listed=False): "" for pair in sorted(gone.keys() - kept)}
-        for name, each in sorted(added.items()):
+        for name, each in sorted(item for item in added.items() if item[0] not in revoked):
             # If the log has missed the removal of another holder, it would take this listing for a rotation.
             bound = logged.bindings.get(each.owner, UNCLAIMED).listed if logged else self._sent.get(name, each).secret
             others = () if self.clients[name].user else self.holders.digests_of_others(each.owner, bound)
@@ -94,10 +97,13 @@ class ClientChanges:
             commands[each] = name
         return commands
 
-    def confirm(self, logged: Credentials | None, outdated: Collection[str] = ()) -> None:
+    def confirm(
+        self, logged: Credentials | None, outdated: Collection[str] = (), revoked: Collection[str] = ()
+    ) -> None:
         """Note that the `commands` for these arguments have been executed."""
-        self._sent = {name: self._sent[name] for name in outdated if name in self._sent} | self._wanted
-        self._returned.clear()
+        sent = {name: self._sent[name] for name in (*outdated, *revoked) if name in self._sent}
+        self._sent = sent | {name: each for name, each in self._wanted.items() if name not in revoked}
+        self._returned.intersection_update(revoked)
         if logged is not None and self.id:
             self.holders.add_departed(owner for owner, each in logged.bindings.items() if each == UNCLAIMED)
             if logged or not self.holders.gateway:  # without a recorder, the former id's clients are still unknown

@@ -5,7 +5,7 @@ another secret. A gateway must not serve a changed client until it is listed.
 """
 
 import threading
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from concurrent.futures import Future
 from contextlib import suppress
 from dataclasses import replace
@@ -13,7 +13,8 @@ from dataclasses import replace
 from seriatim._common.log import Log
 from seriatim._common.throttled_log import ThrottledLog
 from seriatim._transport.discovery import with_learned_members
-from seriatim.client import Client
+from seriatim.auth._credentials import credential, issued_fingerprint
+from seriatim.client import Client, Link
 from seriatim.client._admin import call_many, rejection_of
 from seriatim.client._operator_session import operator_client
 from seriatim.client._owners import CUSTOMERS_LOGIC_VERSION, query_credentials
@@ -25,6 +26,7 @@ from seriatim.engine.state.credentials import Credentials
 from seriatim.errors import Disconnected, FollowRefused, LogonRefused, SeriatimError
 from seriatim.gateways.credentials.client_changes import ClientChanges, ClientOwner
 from seriatim.gateways.credentials.follower import CredentialFollower
+from seriatim.gateways.credentials.node_check import revoked_among
 from seriatim.gateways.tenant_funds import tenant_funds
 from seriatim.schemas import FollowEnd
 
@@ -50,6 +52,8 @@ class ClientLister:
         """The generation of the log that has the clients; 0 if none has."""
         self._barred: set[str] = set()
         self._unchecked: Collection[str] = ()
+        self._revoked: set[str] = set()
+        """The clients that were not listed, because the leader has revoked their secrets and this gateway lags."""
         self.listed = Future[None]()
         """Done when the waiting clients are released. It is replaced first if some must wait longer."""
         self._changed, self._failures = threading.Condition(), ThrottledLog("seriatim.gateway")
@@ -120,7 +124,8 @@ class ClientLister:
                     if not self._changed.wait_for(lambda: self._is_closed, RETRY_S):
                         self._failures.warning("changed clients wait until the venue responds", error=str(error))
             else:
-                self._release(wanted)
+                pause_s = RETRY_S if self._revoked else pause_s
+                self._release(wanted, self._revoked)
 
     def _with_reuses(self, clients: Mapping[str, ClientOwner]) -> Mapping[str, ClientOwner]:
         """A single node's venue file can change twice while its gateway is down. A cluster's view has these counts."""
@@ -144,14 +149,14 @@ class ClientLister:
 
     def _list(self, config: ClientConfig, compares: bool) -> bool:
         """Send the differences. Return False if the venue is too old for them."""
-        changes, logged, generation = self._changes, None, 0
+        changes, logged, generation, self._revoked = self._changes, None, 0, set()
         if not (changes.clients or self._listed or changes.id):
             return True
         if self._may_be_restored:
             with suppress(LogonRefused), operator_client(with_learned_members(config)) as client:
                 if (generation := client.generation) == self._generation:
                     # A failover must not make all wait for a recorder, but a journal copied by hand looks the same.
-                    self._release(self._listed, changes.reused())
+                    self._release(self._listed, {*self._unchecked, *changes.reused()})
         try:
             if compares:
                 generation, logged = self._query(config, generation)
@@ -165,10 +170,12 @@ class ClientLister:
             with operator_client(with_learned_members(config)) as client:
                 if client.logic_version < CUSTOMERS_LOGIC_VERSION:
                     return False
+                if revoked := self._revoked_among(config, commands.values()):
+                    commands, self._revoked = changes.commands(logged, outdated, revoked), revoked
                 rejected = self._send(client, commands)
                 generation = client.generation if compares else 0
             self._bar_successors(config, rejected | (self._barred - {*commands.values()}))
-        changes.confirm(logged, outdated)
+        changes.confirm(logged, outdated, self._revoked)
         self._generation = generation or self._generation
         return True
 
@@ -185,6 +192,18 @@ class ClientLister:
         except SeriatimError:
             self._check_open()
         return generation, Credentials()
+
+    def _revoked_among(self, config: ClientConfig, names: Iterable[str]) -> set[str]:
+        """Ask the leader, because a gateway that has been away may reach it before it has the cluster's changes."""
+        if not (self._follower and self._follower.is_cluster):
+            return set()
+        kind, clients = self._follower.view.kind, self._changes.clients
+        secrets = {name: clients[name].secret.text for name in names if name and clients[name].tenant}
+        by_credential = {credential(kind, name, issued_fingerprint(kind, each)): name for name, each in secrets.items()}
+        if not by_credential:
+            return set()
+        with Link(with_learned_members(config)) as link:
+            return {by_credential[each] for each in revoked_among(link, list(by_credential))}
 
     def _send(self, client: Client, commands: dict[ListClient, str]) -> set[str]:
         """Return the names that the log has rejected."""

@@ -13,6 +13,7 @@ from websockets.exceptions import InvalidStatus
 from websockets.sync.client import connect
 
 from seriatim import Client
+from seriatim.auth._credentials import KINDS, client_fingerprint
 from seriatim.auth._holders import Secret
 from seriatim.client._owners import query_credentials, query_owner
 from seriatim.engine import (
@@ -21,9 +22,11 @@ from seriatim.engine import (
     Withdraw,
     tenant_owner,
 )
-from seriatim.engine.state.credentials import BindingStatus
+from seriatim.engine.state.credentials import Binding, BindingStatus
 from seriatim.gateways.credentials.client_changes import ClientOwner
+from seriatim.gateways.credentials.follower import CredentialFollower
 from seriatim.gateways.credentials.lister import ClientLister
+from seriatim.gateways.fix.cluster_clients import tenant_label
 from seriatim.gateways.http.keys import hash_of
 from seriatim.venue.supervisor.services import GatewayProcess
 from tests.cluster.hosts import Hosts
@@ -67,6 +70,47 @@ def test_a_removal_that_no_gateway_has_seen_is_no_rotation(tmp_path: Path, nodes
             with suppress(ProcessLookupError):
                 os.kill(paused, signal.SIGCONT)
         wait_for(lambda: query_owner(venue.client_config(), "fix:ACME").binding is BindingStatus.LOCKED)
+
+
+@pytest.mark.parametrize(("gateway", "prefix"), [("fix", "fix:"), ("http", "key:")])
+def test_a_gateway_that_has_missed_a_reuse_does_not_list_the_former_secret(tmp_path: Path, gateway: str, prefix: str):
+    """The log would take it for a rotation, and lock the name again when that gateway catches up."""
+
+    def binding() -> Binding:
+        return query_credentials(venue.client_config())[1].bindings[tenant_owner(tenant)]
+
+    def list_with(file: str, reuses: int) -> None:
+        text = (tmp_path / file).read_text().strip()
+        secret = hash_of(text) if gateway == "http" else client_fingerprint("ACME", text.encode())
+        lister.update({"ACME": ClientOwner("", tenant, Secret(secret, follower.view.tag_key, reuses))})
+        lister.listed.result(TIMEOUT_S)
+
+    kind, tenant = KINDS[gateway], "http ACME" if gateway == "http" else tenant_label("ACME", "SERIATIM")
+    venue_file = 'instrument.OAK = { tick-size = 1, lot-size = 1 }\n[user]\n[fix.client.KEPT]\npassword = "kept"\n'
+    with CustomerVenue(tmp_path, 3, venue_file=venue_file) as venue:
+        succeed(venue, kind, "add", "ACME", tmp_path / "old")
+        if gateway == "fix":
+            venue.operate(venue.deposit("fix:ACME"))
+        else:  # with funds, the next key would be a new tenant
+            key = (tmp_path / "old").read_text().strip()
+            wait_for(lambda: venue.request(key, "/orders", BID | {"instrument": "OAK"}).status == 201)
+        succeed(venue, kind, "remove", "ACME")
+        venue.admin(kind, "add", "ACME", tmp_path / "new")
+        wait_for(lambda: binding().status is BindingStatus.LOCKED)
+        succeed(venue, "user", "enable", f"{prefix}ACME")
+        enabled = binding()
+        with (
+            CredentialFollower(gateway, venue.client_config(), {}, None) as follower,
+            closing(ClientLister(prefix, venue.client_config)) as lister,
+        ):
+            follower.sync("127.0.0.1:1")
+            wait_for(lambda: follower.view.tag_key)
+            lister.identify(follower)
+            list_with("old", 0)
+            assert (binding(), lister.is_pending("ACME")) == (enabled, True)
+            list_with("new", 1)
+            wait_for(lambda: not lister.is_pending("ACME"))
+            assert binding().status is BindingStatus.LISTED
 
 
 def test_a_removal_counts_although_the_folder_moves_in_the_same_restart(tmp_path: Path):
