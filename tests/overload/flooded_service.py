@@ -90,7 +90,7 @@ def main() -> None:
         quiet_until = time.monotonic() + options.seconds / 4
         report("quiet", time_requests(caller, lambda: time.monotonic() > quiet_until))
         before = {name: processor_s(pid) for name, pid in pids.items()}
-        flooding = flooder.submit(flood, venue, "messages", options.seconds)
+        flooding = flooder.submit(flood, venue.client_config(), "messages", options.seconds)
         samples, (count, _) = time_requests(caller, flooding.done), flooding.result()
         report(f"{count / options.seconds:,.0f} messages/s", samples)
         for name, pid in pids.items():

@@ -17,7 +17,7 @@ from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from contextlib import ExitStack
 from pathlib import Path
 
-from seriatim import open_journal
+from seriatim import Client, ClientConfig, open_journal
 from seriatim.engine import MassCancel
 from seriatim.tools.bench.percentiles import percentiles_us
 from tests.overload.bystanders import Bystanders
@@ -30,9 +30,9 @@ DEPTH, WINDOW = 100, 65_536
 PAYLOAD = bytes(256)
 
 
-def flood(venue: LoadedVenue, kind: str, seconds: float) -> tuple[int, float]:
+def flood(config: ClientConfig, kind: str, seconds: float) -> tuple[int, float]:
     """Send as fast as possible, and then cancel all orders. Return the commands sent, and the time of that cancel."""
-    with venue.client() as client:
+    with Client(config) as client:
         deadline, rows = time.monotonic() + seconds, crossing_orders(200_000)
         if kind == "messages":
             payloads = itertools.takewhile(lambda _: time.monotonic() < deadline, itertools.repeat(PAYLOAD))
@@ -104,7 +104,7 @@ def main() -> None:
         quiet_until = time.monotonic() + options.seconds / 4
         report("quiet", observe(bystanders, lambda: time.monotonic() > quiet_until))
         for kind in "orders", "messages":
-            flooding = flooder.submit(flood, venue, kind, options.seconds / 2)
+            flooding = flooder.submit(flood, venue.client_config(), kind, options.seconds / 2)
             samples = observe(bystanders, flooding.done)
             count, cancel_s = flooding.result()
             report(
