@@ -10,6 +10,7 @@ from http.client import parse_headers
 from typing import Any
 from urllib.parse import urlencode
 
+from websockets.exceptions import ConnectionClosedError
 from websockets.sync.client import ClientConnection
 
 from tests.gateways.market_venue import open_socket
@@ -53,11 +54,29 @@ class Endpoint:
 
     @contextmanager
     def websocket(self, path: str, grace_s: int | None = None) -> Iterator[ClientConnection]:
-        """Open a WebSocket, with cancel-on-disconnect if there is a grace period, and read its first message."""
+        """Open a WebSocket, with cancel-on-disconnect if there is a grace period, and read its first message. After a
+        restart of the node, the gateway refuses it until it has reconnected.
+        """
         query = "" if grace_s is None else f"?cancel_on_disconnect={grace_s}"
-        with open_socket(self.port, path + query, self.secret) as client:
-            client.recv(TIMEOUT_S)
-            yield client
+        deadline = time.monotonic() + TIMEOUT_S
+        while time.monotonic() < deadline:
+            with open_socket(self.port, path + query, self.secret) as client:
+                if is_admitted(client):
+                    yield client
+                    return
+            time.sleep(RETRY_S)
+        raise Mismatch(f"{self} has not admitted {path} within {TIMEOUT_S} s")
+
+
+def is_admitted(client: ClientConnection) -> bool:
+    """Read a WebSocket's first message. False if the gateway cannot reach the venue."""
+    try:
+        client.recv(TIMEOUT_S)
+    except ConnectionClosedError:
+        if client.close_reason != "venue_away":
+            raise
+        return False
+    return True
 
 
 def parts(request: Request) -> tuple[str, str]:
