@@ -497,10 +497,17 @@ impl ClientSession {
         if number == self.acked_through + 1 {
             self.pop();
             self.skip_closed();
-        } else if number > self.acked_through && self.scheduled_resend.is_none() {
-            self.scheduled_resend =
-                Some(ScheduledResend { from: self.acked_through + 1, due_ns: now_ns + RESEND_DELAY_NS });
+        } else if number > self.acked_through {
+            let due_ns = self.scheduled_resend.map_or(now_ns + RESEND_DELAY_NS, |scheduled| scheduled.due_ns);
+            self.schedule_resend(self.acked_through + 1, due_ns);
         }
+    }
+
+    /// Schedules a resend of the commands starting at `from`, and of those that a scheduled resend already covers.
+    #[cold]
+    fn schedule_resend(&mut self, from: u64, due_ns: i64) {
+        let from = self.scheduled_resend.map_or(from, |scheduled| scheduled.from.min(from));
+        self.scheduled_resend = Some(ScheduledResend { from, due_ns });
     }
 
     #[inline]
@@ -526,11 +533,11 @@ impl ClientSession {
                 Some(SessionError::Lost { first: expected, last: self.acked_through })
             }
             RefusalReason::Gap => {
-                self.scheduled_resend = Some(ScheduledResend { from: expected, due_ns: now_ns });
+                self.schedule_resend(expected, now_ns);
                 None
             }
             RefusalReason::WindowFull | RefusalReason::IntakeStopped => {
-                self.scheduled_resend = Some(ScheduledResend { from: expected, due_ns: now_ns + RESEND_DELAY_NS });
+                self.schedule_resend(expected, now_ns + RESEND_DELAY_NS);
                 None
             }
             RefusalReason::OutcomeForgotten if number <= self.acked_through => None,

@@ -309,6 +309,25 @@ fn a_new_logon_queries_closed_numbers_again_and_waits_for_the_log_to_confirm_the
 }
 
 #[test]
+fn a_refusal_does_not_keep_a_skipped_command_from_being_resent() {
+    for is_refused_first in [true, false] {
+        let mut node = TestSequencer::new(Fsync);
+        let (attached, mut client, mut out) = logged_on_client(&mut node);
+        for id in 1..=3 {
+            client.send(&new_order(id), &mut out);
+        }
+        out.take();
+        let refusal = refused(attached.session, 3, 3, RefusalReason::IntakeStopped);
+        let response = outcome(attached.session, 2, OutcomeKind::Accepted);
+        for message in if is_refused_first { [&refusal, &response] } else { [&response, &refusal] } {
+            client.read(message, 0, &mut discard());
+        }
+        client.tick(RESEND_DELAY_NS, &mut out);
+        assert_eq!(out.take(), [1, 2, 3]);
+    }
+}
+
+#[test]
 fn a_gap_at_an_acknowledged_command_reports_it_as_lost() {
     let mut node = TestSequencer::new(Fsync);
     let (attached, mut client, mut out) = logged_on_client(&mut node);
