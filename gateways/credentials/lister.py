@@ -5,7 +5,7 @@ another secret. A gateway must not serve a changed client until it is listed.
 """
 
 import threading
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from concurrent.futures import Future
 from contextlib import suppress
 from dataclasses import replace
@@ -13,7 +13,7 @@ from dataclasses import replace
 from seriatim._common.log import Log
 from seriatim._common.throttled_log import ThrottledLog
 from seriatim._transport.discovery import with_learned_members
-from seriatim.auth._credentials import credential, issued_fingerprint
+from seriatim.auth._credentials import CREDENTIALS_MAX, credential, issued_fingerprint
 from seriatim.client import Client, Link
 from seriatim.client._admin import call_many, rejection_of
 from seriatim.client._operator_session import operator_client
@@ -52,8 +52,6 @@ class ClientLister:
         """The generation of the log that has the clients; 0 if none has."""
         self._barred: set[str] = set()
         self._unchecked: Collection[str] = ()
-        self._revoked: set[str] = set()
-        """The clients that were not listed, because the leader has revoked their secrets and this gateway lags."""
         self.listed = Future[None]()
         """Done when the waiting clients are released. It is replaced first if some must wait longer."""
         self._changed, self._failures = threading.Condition(), ThrottledLog("seriatim.gateway")
@@ -117,15 +115,15 @@ class ClientLister:
                 return
             config = replace(self._config(), timeout_s=TIMEOUT_S, reconnect_s=TIMEOUT_S)
             try:
-                pause_s = None if self._list(config, compares or self._changes.needs_log) else UPGRADE_CHECK_S
+                revoked = self._list(config, compares or self._changes.needs_log)
             except (SeriatimError, OSError) as error:
                 with self._changed:
                     self._must_compare = True
                     if not self._changed.wait_for(lambda: self._is_closed, RETRY_S):
                         self._failures.warning("changed clients wait until the venue responds", error=str(error))
             else:
-                pause_s = RETRY_S if self._revoked else pause_s
-                self._release(wanted, self._revoked)
+                pause_s = UPGRADE_CHECK_S if revoked is None else RETRY_S if revoked else None
+                self._release(wanted, revoked or ())
 
     def _with_reuses(self, clients: Mapping[str, ClientOwner]) -> Mapping[str, ClientOwner]:
         """A single node's venue file can change twice while its gateway is down. A cluster's view has these counts."""
@@ -147,37 +145,48 @@ class ClientLister:
                 released, self.listed = self.listed, Future() if unchecked else self.listed
                 released.set_result(None)
 
-    def _list(self, config: ClientConfig, compares: bool) -> bool:
-        """Send the differences. Return False if the venue is too old for them."""
-        changes, logged, generation, self._revoked = self._changes, None, 0, set()
+    def _list(self, config: ClientConfig, compares: bool) -> set[str] | None:
+        """Send the differences, and return the clients that are left out because their secrets are revoked. Return
+        None if the venue is too old for the differences.
+        """
+        changes, logged, generation = self._changes, None, 0
         if not (changes.clients or self._listed or changes.id):
-            return True
+            return set()
         if self._may_be_restored:
-            with suppress(LogonRefused), operator_client(with_learned_members(config)) as client:
-                if (generation := client.generation) == self._generation:
-                    # A failover must not make all wait for a recorder, but a journal copied by hand looks the same.
-                    self._release(self._listed, {*self._unchecked, *changes.reused()})
+            generation = self._release_unless_restored(config)
         try:
             if compares:
                 generation, logged = self._query(config, generation)
         except FollowRefused:  # without the role `gateway`, it lists nobody
             self._bar_successors(config, changes.clients)
-            return True
+            return set()
         if compares and logged is None:
-            return False
+            return None
         outdated = self._follower.view.outdated() if self._follower else ()
-        if commands := changes.commands(logged, outdated):
-            with operator_client(with_learned_members(config)) as client:
+        commands, rejected = changes.commands(logged, outdated), set[str]()
+        credentials = self._credentials(commands.values())
+        if revoked := _revoked_names(config, credentials):
+            commands = changes.commands(logged, outdated, revoked)
+        for batch, named in _logons(commands, credentials):
+            with operator_client(with_learned_members(config), named) as client:
                 if client.logic_version < CUSTOMERS_LOGIC_VERSION:
-                    return False
-                if revoked := self._revoked_among(config, commands.values()):
-                    commands, self._revoked = changes.commands(logged, outdated, revoked), revoked
-                rejected = self._send(client, commands)
+                    return None
+                rejected |= self._send(client, batch)
                 generation = client.generation if compares else 0
+        if commands:
             self._bar_successors(config, rejected | (self._barred - {*commands.values()}))
-        changes.confirm(logged, outdated, self._revoked)
+        changes.confirm(logged, outdated, revoked)
         self._generation = generation or self._generation
-        return True
+        return revoked
+
+    def _release_unless_restored(self, config: ClientConfig) -> int:
+        """Return the log's generation, or 0 if the logon is refused."""
+        generation = 0
+        with suppress(LogonRefused), operator_client(with_learned_members(config)) as client:
+            if (generation := client.generation) == self._generation:
+                # A failover must not make all wait for a recorder, but a journal copied by hand looks the same.
+                self._release(self._listed, {*self._unchecked, *self._changes.reused()})
+        return generation
 
     def _query(self, config: ClientConfig, generation: int) -> tuple[int, Credentials | None]:
         """Without a recorder that has reached this generation, the result is empty, so all clients are listed again."""
@@ -193,17 +202,13 @@ class ClientLister:
             self._check_open()
         return generation, Credentials()
 
-    def _revoked_among(self, config: ClientConfig, names: Iterable[str]) -> set[str]:
-        """Ask the leader, because a gateway that has been away may reach it before it has the cluster's changes."""
+    def _credentials(self, names: Iterable[str]) -> dict[str, bytes]:
+        """Those of these clients' secrets that a cluster can revoke, by name."""
         if not (self._follower and self._follower.is_cluster):
-            return set()
+            return {}
         kind, clients = self._follower.view.kind, self._changes.clients
         secrets = {name: clients[name].secret.text for name in names if name and clients[name].tenant}
-        by_credential = {credential(kind, name, issued_fingerprint(kind, each)): name for name, each in secrets.items()}
-        if not by_credential:
-            return set()
-        with Link(with_learned_members(config)) as link:
-            return {by_credential[each] for each in revoked_among(link, list(by_credential))}
+        return {name: credential(kind, name, issued_fingerprint(kind, each)) for name, each in secrets.items()}
 
     def _send(self, client: Client, commands: dict[ListClient, str]) -> set[str]:
         """Return the names that the log has rejected."""
@@ -239,3 +244,30 @@ class ClientLister:
     def _check_open(self) -> None:
         if self._is_closed:
             raise Disconnected("the gateway is stopping")
+
+
+def _revoked_names(config: ClientConfig, credentials: Mapping[str, bytes]) -> set[str]:
+    """Ask the leader, because a gateway that has been away may reach it before it has the cluster's changes."""
+    if not credentials:
+        return set()
+    with Link(with_learned_members(config)) as link:
+        revoked = set(revoked_among(link, list(credentials.values())))
+    return {name for name, each in credentials.items() if each in revoked}
+
+
+def _logons(
+    commands: dict[ListClient, str], credentials: Mapping[str, bytes]
+) -> Iterator[tuple[dict[ListClient, str], set[bytes]]]:
+    """Split the commands so that each logon names the credentials that it lists. The leader then accepts no listing
+    after its secret's revocation, however long this gateway pauses.
+    """
+    batch, named = dict[ListClient, str](), set[bytes]()
+    for command, name in commands.items():
+        if name in credentials:
+            if len(named) == CREDENTIALS_MAX:
+                yield batch, named
+                batch, named = {}, set()
+            named.add(credentials[name])
+        batch[command] = name
+    if batch:
+        yield batch, named

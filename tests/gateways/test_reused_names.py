@@ -13,7 +13,7 @@ from websockets.exceptions import InvalidStatus
 from websockets.sync.client import connect
 
 from seriatim import Client
-from seriatim.auth._credentials import KINDS, client_fingerprint
+from seriatim.auth._credentials import CREDENTIALS_MAX, KINDS, client_fingerprint
 from seriatim.auth._holders import Secret
 from seriatim.client._owners import query_credentials, query_owner
 from seriatim.engine import (
@@ -26,6 +26,7 @@ from seriatim.engine.state.credentials import Binding, BindingStatus
 from seriatim.gateways.credentials.client_changes import ClientOwner
 from seriatim.gateways.credentials.follower import CredentialFollower
 from seriatim.gateways.credentials.lister import ClientLister
+from seriatim.gateways.credentials.node_check import revoked_among
 from seriatim.gateways.fix.cluster_clients import tenant_label
 from seriatim.gateways.http.keys import hash_of
 from seriatim.venue.supervisor.services import GatewayProcess
@@ -33,9 +34,12 @@ from tests.cluster.hosts import Hosts
 from tests.command_line import output_of
 from tests.gateways.customer_crowd import processes
 from tests.gateways.customer_venue import BID, CustomerVenue, logs_on
+from tests.venue.processes import Venue
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = [pytest.mark.system, pytest.mark.timeout(400)]
+
+CHECK = "seriatim.gateways.credentials.lister.revoked_among"
 
 
 def succeed(venue: CustomerVenue, *words: object) -> None:
@@ -73,11 +77,17 @@ def test_a_removal_that_no_gateway_has_seen_is_no_rotation(tmp_path: Path, nodes
 
 
 @pytest.mark.parametrize(("gateway", "prefix"), [("fix", "fix:"), ("http", "key:")])
-def test_a_gateway_that_has_missed_a_reuse_does_not_list_the_former_secret(tmp_path: Path, gateway: str, prefix: str):
+def test_a_gateway_that_has_missed_a_reuse_does_not_list_the_former_secret(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, gateway: str, prefix: str
+):
     """The log would take it for a rotation, and lock the name again when that gateway catches up."""
 
     def binding() -> Binding:
         return query_credentials(venue.client_config())[1].bindings[tenant_owner(tenant)]
+
+    def answer_from_before_the_reuse(*_) -> list[bytes]:
+        monkeypatch.setattr(CHECK, revoked_among)
+        return []
 
     def list_with(file: str, reuses: int) -> None:
         text = (tmp_path / file).read_text().strip()
@@ -103,14 +113,31 @@ def test_a_gateway_that_has_missed_a_reuse_does_not_list_the_former_secret(tmp_p
             CredentialFollower(gateway, venue.client_config(), {}, None) as follower,
             closing(ClientLister(prefix, venue.client_config)) as lister,
         ):
-            follower.sync("127.0.0.1:1")
+            follower.sync(listen="nowhere")
             wait_for(lambda: follower.view.tag_key)
             lister.identify(follower)
+            monkeypatch.setattr(CHECK, answer_from_before_the_reuse)  # as if the gateway had frozen after asking
             list_with("old", 0)
             assert (binding(), lister.is_pending("ACME")) == (enabled, True)
             list_with("new", 1)
             wait_for(lambda: not lister.is_pending("ACME"))
             assert binding().status is BindingStatus.LISTED
+
+
+def test_a_gateway_lists_more_clients_than_one_logon_can_name(tmp_path: Path):
+    names = [f"c{number}" for number in range(2 * CREDENTIALS_MAX + 1)]
+    with (
+        Venue(tmp_path, members=3, recorder=()) as venue,
+        CredentialFollower("http", venue.client_config(), {}, None) as follower,
+        closing(ClientLister("key:", venue.client_config)) as lister,
+    ):
+        follower.sync(listen="nowhere")
+        assert follower.is_cluster
+        lister.identify(follower)
+        lister.update({name: ClientOwner("", f"http {name}", Secret(hash_of(name))) for name in names})
+        lister.listed.result(TIMEOUT_S)
+        assert not any(map(lister.is_pending, names))
+        wait_for(lambda: len(query_credentials(venue.client_config())[1].aliases) == len(names))
 
 
 def test_a_removal_counts_although_the_folder_moves_in_the_same_restart(tmp_path: Path):

@@ -10,7 +10,7 @@ import fcntl
 import hashlib
 import json
 import os
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -41,10 +41,14 @@ class SavedSession(NamedTuple):
 
 
 @contextmanager
-def operator_client(config: ClientConfig) -> Iterator[Client]:
-    """Yield a client logged on to the previous command's session, or to a new one if that is in use or gone."""
+def operator_client(config: ClientConfig, credentials: Collection[bytes] = ()) -> Iterator[Client]:
+    """Yield a client logged on to the previous command's session, or to a new one if that is in use or gone.
+
+    A cluster's leader refuses or ends the logon when one of the `credentials` is revoked.
+    """
     with _session_file(config) as file, ExitStack() as stack:
-        client = stack.push(_log_on(config, _read(file)))  # unlike `close`, its exit does not mask an interrupt
+        client = _log_on(config, _read(file), credentials)
+        stack.push(client)  # unlike `close`, its exit does not mask an interrupt
         _write(file, SavedSession(client.session, client.instance))
         yield client
 
@@ -63,19 +67,19 @@ def _temporary_drivers() -> Path:
     return Path(f"{memory_folder()}-admin")
 
 
-def _log_on(config: ClientConfig, saved: SavedSession | None) -> Client:
+def _log_on(config: ClientConfig, saved: SavedSession | None, credentials: Collection[bytes]) -> Client:
+    def connect(client: Client) -> Client:
+        client._session.set_credentials(list(credentials))
+        client.connect()
+        return client
+
     if saved is not None:
-        client = Client(config, session=saved.session, instance=saved.instance)
         try:
-            client.connect()
+            return connect(Client(config, session=saved.session, instance=saved.instance))
         except LogonRefused as error:
             if error.reason not in NOT_RESUMABLE:
                 raise
-        else:
-            return client
-    client = Client(config)
-    client.connect()
-    return client
+    return connect(Client(config))
 
 
 @contextmanager
