@@ -34,8 +34,7 @@ def compare_outputs(
 
     Raises ServiceFailed, and the errors of `follow`.
     """
-    comparison = OutputComparison(after_seq, version)
-    comparison.add(machine.outputs.pending(), Outputs([], []))
+    comparison = OutputComparison(after_seq, version, machine.outputs.computed)
     from_seq = machine.service.from_seq if machine.position is None else 1
     with follow_bus(from_seq, after=machine.position, journal=journal, config=ClientConfig(key=key)) as follower:
         end_seq = follower.end_seq
@@ -65,19 +64,21 @@ def _read_batch(follower: BusFollower, machine: ServiceMachine, comparison: "Out
         machine.execute(earlier, end)
     computed = machine.execute(later, follower.position) if len(later) else Outputs([], [])
     logged, numbers = machine.logged_in(batch)
+    count = bisect_right(numbers, comparison.restored_outputs)
     if comparison.after_seq:
         is_earlier = machine.log_version < comparison.version
-        count = len(numbers) if is_earlier else bisect_right(numbers, machine.earlier_outputs)
-        logged = Outputs(logged.commands[count:], logged.seqs[count:])
-    comparison.add(computed, logged)
+        count = len(numbers) if is_earlier else max(count, bisect_right(numbers, machine.earlier_outputs))
+    comparison.add(computed, Outputs(logged.commands[count:], logged.seqs[count:]))
     return len(computed.commands)
 
 
 class OutputComparison:
     """Aligns two streams of outputs, so that one added or dropped output is one difference."""
 
-    def __init__(self, after_seq: int, version: int) -> None:
+    def __init__(self, after_seq: int, version: int, restored_outputs: int) -> None:
         self.after_seq, self.version = after_seq, version
+        self.restored_outputs = restored_outputs
+        """The number of outputs before the snapshot. The log may show them later, but other code has computed them."""
         self.computed: deque[tuple[bytes, int]] = deque()
         self.logged: deque[tuple[bytes, int]] = deque()
         self.has_logged = False

@@ -35,7 +35,7 @@ class JournalCheck:
         table = journal_table(journal, key)
         self._entry, self._end_seq = table.find(*service) or ServiceEntry(*service), table.seq
         stores = [SnapshotStore(root, ServiceId(self._entry.name, service.user)) for root in roots]
-        self._store = next((store for store in stores if store.folder.is_dir()), stores[0])
+        self._store = next((store for store in stores if store.has_files()), stores[0])
         self._new_service, self._journal, self._key = new_service, journal, key
 
     def from_start(self) -> tuple[int, list[str]]:

@@ -47,6 +47,10 @@ class SnapshotStore:
         """The file that this copy started from. It stays, in case this copy's code turns out to be wrong."""
         self._skipped: set[Path] = set()
 
+    def has_files(self) -> bool:
+        """True if there is a snapshot, valid or not."""
+        return bool(self._files())
+
     def load(self, version: int, *, newest_first: bool = True) -> Iterator[tuple[Path, ServiceSnapshot]]:
         """Yield the valid snapshots of this `snapshot_version`, and skip the others."""
         seen: set[Path] = set()

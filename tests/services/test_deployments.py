@@ -97,7 +97,7 @@ def test_a_comparison_finds_the_venues_snapshots_and_warns_if_it_compares_nothin
         ask(venue, b"5")
         assert copy.exit_code() == 0
     assert not compares_outputs("--snapshots", venue.folder / "none")
-    (local / "Other").mkdir(parents=True)
+    (local / "Account").mkdir(parents=True)
     assert compares_outputs()
     (of_venue / "Account").rename(local / "Account")
     assert compares_outputs(), "a copy that was started by hand keeps its snapshots in the working directory"

@@ -255,6 +255,41 @@ def test_each_changed_added_or_dropped_output_of_a_new_version_is_one_difference
     assert "check its name" in next(compare_outputs(ServiceMachine(Echo(), "typo"), journal, b""))
 
 
+class SavedEcho(Echo):
+    def snapshot(self):
+        return b""
+
+    def restore(self, data):
+        pass
+
+
+@pytest.mark.parametrize("sender", ["same version", "old version", "new version"])
+def test_the_outputs_that_a_snapshot_has_not_seen_in_the_log_are_no_difference(sender, tmp_path, monkeypatch):
+    def take_over(outputs):
+        log.record(ServiceStarted(logic_version=2, seq=stop_seq, outputs=outputs, from_seq=1, holder=""))
+
+    def differences(changes):
+        (machine := ServiceMachine(type("Next", (SavedEcho,), {"logic_version": version})(changes), "s")).restore(saved)
+        return list(compare_outputs(machine, journal, b"", stop_seq if version > 1 else 0, version))
+
+    monkeypatch.setattr("seriatim.services._journal_check.comparison.IN_FLIGHT_S", 0.01)
+    log, version = ScriptedLog(), 1 if sender == "same version" else 2
+    log.record(ServiceStarted(logic_version=1, seq=0, outputs=0, from_seq=1, holder=""))
+    stop_seq = log.publish("in", b"before")
+    saved = run(SavedEcho(), log, tmp_path).snapshot()
+    assert saved.pending.seqs == [stop_seq]
+    if sender == "new version":
+        take_over(outputs=0)
+    log.output(b"before")
+    if sender == "old version":
+        take_over(outputs=1)
+    log.publish("in", b"after")
+    log.output(b"after")
+    journal = log.write(tmp_path / "whole")
+    assert differences({}) == []
+    assert len(differences({b"after": [b"changed"]})) == 1
+
+
 class Buyer(Service):
     topics = ("buy",)
 
