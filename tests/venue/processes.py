@@ -66,6 +66,7 @@ class Venue(SupervisedVenue):
         **cluster_settings: Any,
     ) -> None:
         assert members or not cluster_settings, f"unknown options of a single node: {cluster_settings}"
+        assert not (one_recorder and publisher is not None), "`one_recorder` starts no publisher"
         super().__init__(folder, aeron_dir)
         folder.mkdir(parents=True, exist_ok=True)
         self._listing, self._users_option = listing, self._write_users(users)

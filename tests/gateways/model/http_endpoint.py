@@ -31,12 +31,10 @@ class Endpoint:
 
     def retry(self, request: Request | str) -> Response:
         """Retry an idempotent request until it has a definite response."""
-        deadline = time.monotonic() + TIMEOUT_S
-        while time.monotonic() < deadline:
+        for _ in attempts():
             with suppress(ConnectionError), self.connect([request]) as connection:
                 if (response := next(responses_of(connection)))[0] not in (NOT_EXECUTED, UNKNOWN):
                     return response
-            time.sleep(RETRY_S)
         raise Mismatch(f"{self} had no definite response to {request} within {TIMEOUT_S} s")
 
     def connect(self, chain: Sequence[Request | str]) -> socket.socket:
@@ -58,14 +56,20 @@ class Endpoint:
         restart of the node, the gateway refuses it until it has reconnected.
         """
         query = "" if grace_s is None else f"?cancel_on_disconnect={grace_s}"
-        deadline = time.monotonic() + TIMEOUT_S
-        while time.monotonic() < deadline:
+        for _ in attempts():
             with open_socket(self.port, path + query, self.secret) as client:
                 if is_admitted(client):
                     yield client
                     return
-            time.sleep(RETRY_S)
         raise Mismatch(f"{self} has not admitted {path} within {TIMEOUT_S} s")
+
+
+def attempts() -> Iterator[None]:
+    """Yield every `RETRY_S` until `TIMEOUT_S` has passed."""
+    deadline = time.monotonic() + TIMEOUT_S
+    while time.monotonic() < deadline:
+        yield
+        time.sleep(RETRY_S)
 
 
 def is_admitted(client: ClientConnection) -> bool:
