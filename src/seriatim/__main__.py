@@ -15,6 +15,8 @@ def main() -> None:
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")  # NumPy would start a spinning thread per core, and none is used
     with exit_on_interrupt():
         from seriatim.tools.main import main as run  # noqa: PLC0415
+        from seriatim.tools.output.logs import set_up_logs  # noqa: PLC0415
+    set_up_logs(as_json=False)  # structlog's default is standard output, which is for results
     run(on_loaded=resume_collection)
 
 

@@ -1,5 +1,6 @@
-"""Log lines match structlog's format, and a write failure only drops the line."""
+"""Log lines match structlog's format and stay out of the results, and a write failure only drops the line."""
 
+import json
 import os
 from datetime import UTC, datetime
 from pathlib import Path
@@ -7,7 +8,19 @@ from pathlib import Path
 import pytest
 import structlog
 
+from seriatim.journal.format.layout import snapshot_path
 from seriatim.tools.output.logs import LogStream, coloured, json_line, plain, text_line
+from tests.command_line import run_process
+from tests.golden.journals import unpacked
+
+
+def test_a_commands_warning_goes_to_standard_error(tmp_path: Path):
+    journal = unpacked("funds", tmp_path)
+    snapshot_path(journal, 2).write_text("damaged")
+    completed = run_process("book", journal, "--at", 20, "--json")
+    assert completed.returncode == 0, completed.stderr
+    assert {json.loads(line)["seq"] for line in completed.stdout.splitlines()} == {20}
+    assert "snapshot skipped" in completed.stderr
 
 
 def test_writing_to_a_closed_file_does_not_raise(tmp_path):

@@ -18,6 +18,7 @@ from seriatim.cluster.clients import venue_config
 from seriatim.engine import CommandKind, EventKind
 from seriatim.schemas import TimeInForce
 from seriatim.tools.demo import stats as demo_stats
+from seriatim.tools.output.logs import set_up_logs
 from seriatim.tools.synthetic import random_orders
 from seriatim.venue.runtime.signals import stop_signals
 
@@ -134,4 +135,5 @@ def main(
 
 
 if __name__ == "__main__":
+    set_up_logs(as_json=False)  # it shares the demo's standard output
     main(**json.loads(sys.argv[1]))

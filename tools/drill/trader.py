@@ -22,6 +22,7 @@ from seriatim.cluster.clients import venue_config
 from seriatim.engine import COMMAND, EVENT
 from seriatim.tools.drill.event_record import EVENT_COLUMNS, RECEIVED_EVENT, SENT_HEADER, sent_file
 from seriatim.tools.drill.orders import noise, quotes
+from seriatim.tools.output.logs import set_up_logs
 from seriatim.tools.traders.python import WaitForEvents, open_sessions
 from seriatim.venue.runtime.parent import die_with_parent
 from seriatim.venue.runtime.signals import stop_signals
@@ -135,4 +136,5 @@ def main(
 
 
 if __name__ == "__main__":
+    set_up_logs(as_json=False)  # it shares the drill's standard output
     sys.exit(main(**json.loads(sys.argv[1])))

@@ -12,6 +12,7 @@ from typing import Any
 
 import seriatim
 from seriatim.tools.bench.bus.payloads import TOPIC
+from seriatim.tools.output.logs import set_up_logs
 from seriatim.venue.runtime.parent import die_with_parent
 
 
@@ -29,6 +30,7 @@ def _subscribe(start: int, journal: str | None, client: dict[str, Any]) -> None:
 
 
 if __name__ == "__main__":
+    set_up_logs(as_json=False)  # standard output is for results
     given = json.loads(sys.argv[1])
     die_with_parent(given.pop("parent_pid"))
     _subscribe(**given)

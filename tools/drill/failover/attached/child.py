@@ -17,6 +17,7 @@ from typing import Any, Protocol
 
 from seriatim.engine import Side, TimeInForce
 from seriatim.errors import NodeFailed
+from seriatim.tools.output.logs import set_up_logs
 from seriatim.tools.traders.base import Order
 from seriatim.venue.runtime.parent import die_with_parent
 from seriatim.venue.runtime.signals import stop_signals
@@ -60,6 +61,7 @@ def random_order(rng: random.Random) -> Order:
 
 def run_child(main: Callable[..., None]) -> None:
     """Call `main(write_line, stopped, **settings)`."""
+    set_up_logs(as_json=False)  # it shares the drill's standard output
     settings = json.loads(sys.argv[1])
     die_with_parent(settings.pop("parent_pid"))
     with stop_signals() as stopped, open(settings.pop("record"), "ab", buffering=0) as file:
