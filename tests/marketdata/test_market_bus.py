@@ -167,9 +167,8 @@ def test_a_current_receiver_leaves_the_snapshot_cycle_and_returns_if_its_request
 @pytest.mark.smoke
 def test_a_publisher_that_is_killed_resumes_with_the_next_number(tmp_path: Path, aeron_dir: str):
     with market(tmp_path, aeron_dir) as venue, Receiver(aeron_dir=aeron_dir) as receiver:
-        listener = Listener(receiver)
-        wait_for(listener.poll)
-        first = receiver.feed_state.next_number
+        venue.check(receiver)  # the listing comes as a message or in a snapshot, whichever process is faster
+        listener, first = Listener(receiver), receiver.feed_state.next_number
         for seed in range(4):
             venue.trade(1_500, seed)
             venue.publisher.kill()
