@@ -58,8 +58,7 @@ def recorder_too_old() -> HttpError:
 
 def symbol_unverified() -> HttpError:
     """Return the error for an unknown symbol that may have been listed since a recorder last responded."""
-    message = "the gateway does not know this symbol, and no recorder responds; nothing was done, try again"
-    return HttpError(503, "venue_away", message, retry_after_s=1.0)
+    return HttpError(*native.symbol_unverified(), retry_after_s=1.0)
 
 
 def venue_busy() -> HttpError:

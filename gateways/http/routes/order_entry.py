@@ -50,6 +50,8 @@ class _OrderEntry:
         self._exchange: SocketExchange = socket.state.exchange
         self._looked_up_at = 0.0
         """The start of the last instrument lookup, which serves all messages that had arrived by then."""
+        self._is_verified = False
+        """True if a recorder has responded to that lookup."""
 
     async def read(self) -> None:
         """Send the greeting, and then each message's commands, without waiting for their results."""
@@ -82,10 +84,10 @@ class _OrderEntry:
         if (batch := self._parse(text, is_final=False)) is not None or self._trader.is_logged_off:
             return batch
         if message["received_at"] > self._looked_up_at:
-            self._looked_up_at = time.monotonic()
+            self._looked_up_at, self._is_verified = time.monotonic(), False
             with suppress(SeriatimError):  # the message's other requests need no recorder
                 await self._venue.ensure_reachable()
-                await self._venue.instruments.look_up()
+                self._is_verified = await self._venue.instruments.look_up()
         return self._parse(text, is_final=True)
 
     def _parse(self, text: str, *, is_final: bool) -> Batch | None:
@@ -94,6 +96,8 @@ class _OrderEntry:
         prepared = trader.orders.prepare_message(text, trader.session.logic_version)
         if prepared.lacks_instrument and not is_final:
             return None
+        if not self._is_verified:
+            prepared.mark_symbols_unverified()
         return trader.batches.open_for_client(prepared, self._exchange.client)
 
     async def _send(self, batch: Batch) -> None:

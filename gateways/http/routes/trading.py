@@ -73,6 +73,8 @@ class TradingRoutes:
             prepared = prepare()
         if not isinstance(prepared, PreparedBatch):
             raise HttpError(*prepared) if prepared and is_verified else symbol_unverified()
+        if not is_verified:
+            prepared.mark_symbols_unverified()
         await self._venue.ensure_reachable()
         caller.take_orders(prepared.order_count)
         response = await trader.run_request(prepared)

@@ -382,6 +382,11 @@ fn key_revoked() -> ProblemFields {
 }
 
 #[pyfunction]
+fn symbol_unverified() -> ProblemFields {
+    problem_fields(Problem::symbol_unverified())
+}
+
+#[pyfunction]
 fn venue_busy() -> ProblemFields {
     problem_fields(Problem::venue_busy())
 }
@@ -390,6 +395,7 @@ fn venue_busy() -> ProblemFields {
 pub mod http_orders {
     #[pymodule_export]
     use super::{
-        OrderCodec, OrderTracker, PreparedBatch, batch::header_key, history::HistoryPage, key_revoked, venue_busy,
+        OrderCodec, OrderTracker, PreparedBatch, batch::header_key, history::HistoryPage, key_revoked,
+        symbol_unverified, venue_busy,
     };
 }

@@ -3,7 +3,16 @@ from typing import Any, Self, TypeAlias, final
 from numpy.typing import NDArray
 from typing_extensions import Buffer, disjoint_base
 
-__all__ = ["HistoryPage", "OrderCodec", "OrderTracker", "PreparedBatch", "header_key", "key_revoked", "venue_busy"]
+__all__ = [
+    "HistoryPage",
+    "OrderCodec",
+    "OrderTracker",
+    "PreparedBatch",
+    "header_key",
+    "key_revoked",
+    "symbol_unverified",
+    "venue_busy",
+]
 
 _Problem: TypeAlias = tuple[int, str, str]
 _Result: TypeAlias = tuple[int, int, int, int, int, int, int]
@@ -16,6 +25,7 @@ def header_key(values: list[bytes]) -> tuple[bytes | None, _Problem | None]:
     """Return the key in a request's Idempotency-Key headers, or else their problem."""
 
 def key_revoked() -> _Problem: ...
+def symbol_unverified() -> _Problem: ...
 def venue_busy() -> _Problem: ...
 
 @final
@@ -31,6 +41,9 @@ class PreparedBatch:
     @property
     def order_count(self) -> int:
         """The number of new orders and changes."""
+
+    def mark_symbols_unverified(self) -> None:
+        """Make the refusals of unknown symbols temporary, because no recorder has confirmed the instrument table."""
 
     @staticmethod
     def probe(key: bytes, scope: str) -> PreparedBatch:

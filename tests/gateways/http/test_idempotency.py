@@ -17,6 +17,7 @@ from tests.gateways.deployment import Deployment
 from tests.gateways.http.keyed_orders import A, B, C, live_quantities, post
 from tests.gateways.http.web_sockets import call, trading
 from tests.gateways.http_venue import HttpClient, http_venue
+from tests.waiting import wait_for
 
 OFF_TICK = {**A, "price": "1.001"}
 DIFFERENT_REQUESTS = [[A, B, C], [A], A, [B, A], [A, C], [C, B], [OFF_TICK, B], [A, OFF_TICK]]
@@ -128,6 +129,34 @@ def test_a_retry_gets_its_first_response_after_any_instrument_change(http: Deplo
         assert live_quantities(web) == ["1"] * (status == 201)
         if status != 201:
             assert post(web, {**A, "time_in_force": "ioc"}, key).status == 201  # the refusal left the key free
+
+
+@pytest.mark.system
+def test_a_symbol_that_no_recorder_can_verify_is_refused_only_until_one_can(tmp_path: Path):
+    def statuses(orders: list[Any], key: str | None) -> list[int]:
+        reply = web.request("POST", "/orders", orders) if key is None else post(web, orders, key)
+        return [each["status"] for each in reply.body]
+
+    new, renamed = {**B, "instrument": "ELM"}, {**C, "instrument": "FIR"}
+    with http_venue(tmp_path) as (deployment, web):
+        deployment.define(2, "FIR")
+        originals = [(renamed, "single"), ([new, renamed], "list")]
+        first = [post(web, *request).body for request in originals]
+        assert [each["status"] for each in first[1]] == [404, 201]
+        operate(deployment, web, amendment(2, "YEW"))
+        deployment.recorder.kill()
+        deployment.define(4, "ELM")
+        deployment.define(5, "FIR")
+        assert [post(web, *request).body for request in originals] == first
+        assert statuses([new, {**A, "time_in_force": "ioc"}], None) == [503, 201]
+        assert statuses([new, A], "outage") == statuses([new, A], "outage") == [503, 201]
+        # A key in use may be that of the same order, in an instrument that only another gateway knows.
+        assert [post(web, {**renamed, "quantity": 4}, key).status for key in ("free", "single")] == [503, 503]
+        deployment.recorder.start()
+        wait_for(lambda: statuses([new, A], "outage") == [201, 201])
+        assert [post(web, {**renamed, "quantity": 4}, key).status for key in ("free", "single")] == [201, 422]
+        assert [post(web, *request).body for request in originals] == first
+        assert live_quantities(web) == ["1", "2", "4"]
 
 
 def send_in_old_encoding(client: Client, lots: int, key: str) -> int:

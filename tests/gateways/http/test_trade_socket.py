@@ -117,8 +117,9 @@ def test_unknown_symbols_do_not_stall_a_connection(http: Deployment, web: HttpCl
             for request in [*[unknown] * 300, PLACE]:
                 client.send(json.dumps(request))
             wait_for(lambda: live_prices(web))
-            assert [json.loads(client.recv(TIMEOUT_S))["status"] for _ in range(301)] == [404] * 300 + [201]
             status = 404 if has_recorder else 503
+            assert [json.loads(client.recv(TIMEOUT_S))["status"] for _ in range(301)] == [status] * 300 + [201]
+            assert call(client, {"op": "cancel_all", "instrument": symbol})["status"] == status
             assert web.request("POST", "/orders", unknown["order"]).status == status
             for method, path in [("DELETE", "/orders"), ("GET", "/orders"), ("GET", "/history/orders")]:
                 assert web.request(method, f"{path}?instrument={symbol}").status == status

@@ -145,7 +145,7 @@ impl Batch {
     /// Creates the batch of a list with an idempotency key, which begins with its reservation.
     pub(super) fn of_keyed_list(api_key: KeyHash, (list, reservation): (KeyedList, Attempt)) -> Self {
         let entries = Vec::from_iter(list.held().map(|_| Entry::default()));
-        let lacks_instrument = list.held().filter_map(Attempt::refusal).any(is_unknown_instrument);
+        let lacks_instrument = list.held().filter_map(Attempt::refusal).any(Problem::is_unknown_instrument);
         Self {
             lacks_instrument,
             order_count: entries.len() as u32,
@@ -173,7 +173,7 @@ impl Batch {
     /// Adds an entry.
     pub(super) fn add(&mut self, id: Option<&str>, request: Result<Request, Problem>) {
         let refusal = request.as_ref().map_or_else(Some, |request| request.attempt.refusal());
-        self.lacks_instrument |= refusal.is_some_and(is_unknown_instrument);
+        self.lacks_instrument |= refusal.is_some_and(Problem::is_unknown_instrument);
         let response = match request {
             Ok(request) => {
                 self.order_count += u32::from(!request.is_cancel());
@@ -183,6 +183,18 @@ impl Batch {
             Err(problem) => Some(Response::Problem(problem)),
         };
         self.entries.push(Entry { id: id.map(Into::into), response });
+    }
+
+    /// Makes the refusals of unknown symbols temporary, because no recorder has confirmed the instrument table.
+    pub fn mark_symbols_unverified(&mut self) {
+        for entry in &mut self.entries {
+            if matches!(&entry.response, Some(Response::Problem(problem)) if problem.is_unknown_instrument()) {
+                entry.response = Some(Response::Problem(Problem::symbol_unverified()));
+            }
+        }
+        let unsent = self.unsent.iter_mut().map(|(_, request)| &mut request.attempt);
+        let held = self.keyed_list.iter_mut().flat_map(|list| list.held_mut());
+        unsent.chain(held).for_each(Attempt::mark_symbol_unverified);
     }
 
     /// Adds a cancel for each order with this client order id that is live, in flight, or earlier in the batch.
@@ -261,10 +273,6 @@ impl Batch {
         }
         Completion::Response(201, text)
     }
-}
-
-fn is_unknown_instrument(problem: &Problem) -> bool {
-    problem.code == "unknown_instrument"
 }
 
 fn write_entry(entry: &Entry, orders_json: &[u8], text: &mut Vec<u8>) {

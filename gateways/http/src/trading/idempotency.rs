@@ -7,7 +7,7 @@
 //!
 //! A single order is sent under the key itself, and leaves the key free if the gateway refuses it. For a list, the key
 //! goes to a no-op that carries the list's digest, so a different list is refused before any of its orders is sent.
-//! Each order then has a key of its own, which also stores its refusal.
+//! Each order then has a key of its own, which also stores its refusal, unless that is an unverified symbol.
 //!
 //! Gateways that predate client order ids encoded an order without one (the *old encoding*), and sent the first order
 //! of a list under the key itself. Their keys outlive an upgrade by a day, so that encoding is a variant too.
@@ -70,6 +70,8 @@ enum Step {
     Last,
     /// A new order, or the no-op that stands for its refusal.
     Order(KeyedOrder),
+    /// The probe of an order's key, if the order's symbol is unknown but may be new.
+    Unverified(KeyedOrder),
     /// The replace of this order, with the request's body.
     Replace(u64, Box<[u8]>),
     /// A cancel, with its command. No limit on keys may keep a client from cancelling.
@@ -103,6 +105,8 @@ struct Search {
     untried: std::vec::IntoIter<Variant>,
     /// True in a list of the old encoding, which fails as a whole.
     is_in_old_list: bool,
+    /// True if the command may have an instrument that this gateway does not know, and so be none of the variants.
+    is_unverified: bool,
 }
 
 /// The end of a command.
@@ -197,6 +201,15 @@ impl Attempt {
         }
     }
 
+    /// Turns the refusal of an unknown symbol into a probe, which leaves the key free for a retry.
+    pub(super) fn mark_symbol_unverified(&mut self) {
+        if self.refusal().is_some_and(Problem::is_unknown_instrument)
+            && let Some(Purpose { key: Some(key), step: Step::Order(order), .. }) = self.purpose.take().map(|own| *own)
+        {
+            *self = Self::probe_of(key, Step::Unverified(order));
+        }
+    }
+
     /// Returns the command with its key, if it has one.
     pub(super) fn keyed_command(&self) -> Option<Vec<u8>> {
         Some(self.purpose.as_ref()?.key?.attach_to(&self.command))
@@ -231,6 +244,7 @@ impl Purpose {
             (Step::Order(KeyedOrder { refusal, .. }) | Step::Variant(Search { refusal, .. }), outcome) => {
                 Verdict::Stands(refusal.map_or(outcome, Outcome::Failed))
             }
+            (Step::Unverified(_), _) => Verdict::Stands(Outcome::Failed(Problem::symbol_unverified())),
             (Step::Reservation, Outcome::Rejected(reason)) => Verdict::ListRejected(reason),
             (Step::Reservation | Step::OldEnd, _) => Verdict::Continue,
             (Step::OldOrder(order), _) => {
@@ -253,8 +267,9 @@ fn on_key_in_use(key: CommandKey, step: Step, orders: &OrderTracker, codec: &Cod
     let old_encodings = |variants: &[Variant]| {
         Vec::from_iter(variants.iter().flatten().map(|command| Ok(key.in_old_encoding(command))))
     };
+    let is_unverified = matches!(step, Step::Unverified(_) | Step::Variant(Search { is_unverified: true, .. }));
     let (mut untried, is_in_old_list) = match step {
-        Step::Order(order) => {
+        Step::Order(order) | Step::Unverified(order) => {
             let mut variants = order.variants(&codec.instruments);
             variants.append(&mut old_encodings(&variants));
             (variants.into_iter(), false)
@@ -272,6 +287,7 @@ fn on_key_in_use(key: CommandKey, step: Step, orders: &OrderTracker, codec: &Cod
     let (command, refusal) = match untried.next() {
         Some(variant) => command_of(variant),
         None if is_in_old_list => return abort_as_reused(codec),
+        None if is_unverified => return Verdict::Stands(Outcome::Failed(Problem::symbol_unverified())),
         None => return Verdict::Stands(Outcome::Rejected(RejectReason::KeyReused as u8)),
     };
     let is_no_op = refusal.is_some();
@@ -279,7 +295,7 @@ fn on_key_in_use(key: CommandKey, step: Step, orders: &OrderTracker, codec: &Cod
         command,
         Some(key),
         is_no_op,
-        Step::Variant(Search { refusal, untried, is_in_old_list }),
+        Step::Variant(Search { refusal, untried, is_in_old_list, is_unverified }),
     ))
 }
 

@@ -20,6 +20,17 @@ impl Problem {
         Self { status: 404, code: "unknown_instrument".into(), message }
     }
 
+    /// Returns true for [`Self::unknown_instrument`].
+    pub(super) fn is_unknown_instrument(&self) -> bool {
+        self.code == "unknown_instrument"
+    }
+
+    /// Creates the error for an unknown symbol that may have been listed since a recorder last responded.
+    pub fn symbol_unverified() -> Self {
+        let message = "the gateway does not know this symbol, and no recorder responds; nothing was done, try again";
+        Self { status: 503, code: "venue_away".into(), message: message.into() }
+    }
+
     /// Creates the error for a request while the venue is overloaded.
     pub fn venue_busy() -> Self {
         let message = "the venue is busy; nothing was done, try again".into();

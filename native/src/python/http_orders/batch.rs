@@ -37,6 +37,10 @@ impl PreparedBatch {
     fn cancel_marker(key: Option<&[u8]>, scope: &str) -> Self {
         Batch::of_command(Attempt::cancel_marker(key, scope)).into()
     }
+
+    fn mark_symbols_unverified(&mut self) {
+        self.batch.iter_mut().for_each(Batch::mark_symbols_unverified);
+    }
 }
 
 #[pyfunction]

@@ -5,7 +5,7 @@
 //! for the other orders. They are sent only under keys that are in use, so nothing new is executed. The first order
 //! goes alone, because a probe could take a key from a different list that is racing with this one.
 
-use super::{Attempt, CommandKey, Key, KeyedOrder, Purpose, Step, command_of};
+use super::{Attempt, CommandKey, Key, KeyedOrder, Step, command_of};
 use crate::trading::body::{OrderBody, digest};
 use crate::trading::commands::{self, NewOrderCommand};
 use gateways::instruments::Instruments;
@@ -46,6 +46,11 @@ impl KeyedList {
         self.held.iter().map(|(_, attempt)| attempt)
     }
 
+    /// Like [`Self::held`], for changes.
+    pub fn held_mut(&mut self) -> impl Iterator<Item = &mut Attempt> {
+        self.held.iter_mut().map(|(_, attempt)| attempt)
+    }
+
     /// Records that the reservation has found the key in use.
     pub fn mark_reused(&mut self) {
         self.stage = Stage::Reused;
@@ -73,7 +78,7 @@ impl KeyedList {
 
 /// Replaces a held order with the probe of the key that it had in the old encoding.
 fn old_order(held: Attempt, key: CommandKey) -> Attempt {
-    let Some(Purpose { step: Step::Order(order), .. }) = held.purpose.map(|purpose| *purpose) else {
+    let Some(Step::Order(order) | Step::Unverified(order)) = held.purpose.map(|purpose| purpose.step) else {
         unreachable!("a list holds only orders")
     };
     Attempt::probe_of(key, Step::OldOrder(order))
