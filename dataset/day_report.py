@@ -11,13 +11,14 @@ import pyarrow as pa
 import pyarrow.compute
 
 from seriatim.dataset._valid_trades import valid_trades
+from seriatim.dataset.arrow import DIGITS
 from seriatim.dataset.identity import instruments_at
 from seriatim.dataset.source import JournalRange
 from seriatim.dataset.state import JournalState
 from seriatim.dataset.tables import DECIMALS_MAX, Table
 from seriatim.dataset.times import SECOND_NS, parse_zone
 from seriatim.engine.settings import Settings
-from seriatim.errors import InvalidMoment, PositionGone
+from seriatim.errors import ConfigError, InvalidMoment, PositionGone
 
 pc: Any = pyarrow.compute
 """`pyarrow.compute`, untyped because its functions are generated at import."""
@@ -65,7 +66,8 @@ def day_report(source: JournalRange, day: date | None = None, zone: tzinfo | Non
     """A row for each instrument that traded on `day` or was listed at its end, by symbol. Busted trades do not count.
 
     A day runs from midnight to midnight in `zone`, by default that of the instrument's calendar. The default day is
-    that of the last command. Raises InvalidMoment for a day outside the journal, and PositionGone if it was truncated.
+    that of the last command. Raises InvalidMoment for a day outside the journal, PositionGone if it was truncated, and
+    ConfigError for a price or a volume of more than 38 digits.
     """
     settings = JournalState(source, source.last_seq).engine.settings()
     sizes = (size for each in settings.instruments for size in (each.terms.tick_size, each.terms.lot_size))
@@ -87,7 +89,7 @@ def day_report(source: JournalRange, day: date | None = None, zone: tzinfo | Non
     names = [("day", pa.date32()), ("zone", pa.string()), ("instrument", pa.uint32()), ("symbol", pa.string())]
     prices = (_EXACT.normalize(row[name]) for row in rows if row["trades"] for name in _PRICES)
     price_decimals = max([decimals, *(-int(price.as_tuple().exponent) for price in prices)])
-    price, quantity, vwap = (pa.decimal128(38, places) for places in (price_decimals, decimals, fine_decimals))
+    price, quantity, vwap = (pa.decimal128(DIGITS, places) for places in (price_decimals, decimals, fine_decimals))
     totals = ("volume", quantity), ("trades", pa.int64()), ("vwap", vwap), ("reported_volume", quantity)
     rows.sort(key=lambda row: (row["symbol"], row["instrument"]))
     return pa.Table.from_pylist(rows, pa.schema([*names, *((name, price) for name in _PRICES), *totals]))
@@ -150,6 +152,12 @@ def _rows(source: JournalRange, day: date, zone: tzinfo, decimals: int) -> Itera
         for instrument, bar in _bars(trades):
             current = table.current(instrument).id
             bars[current] = bars[current].followed_by(bar) if current in bars else bar
+    for instrument, bar in bars.items():
+        if bar.volume.adjusted() + decimals >= DIGITS:  # below this limit, the sum of the values fits its 256 bits too
+            raise ConfigError(
+                f"the volume of {table[instrument].symbol} has more than {DIGITS} digits with {decimals} decimal "
+                "places; sum quantity::DOUBLE with `seriatim journal sql` instead"
+            )
     untraded = {"volume": Decimal(0), "trades": 0, "reported_volume": Decimal(0)}
     for instrument in {*bars, *(terms.id for terms in table)}:
         values = bars[instrument].columns(decimals) if instrument in bars else untraded
@@ -158,12 +166,15 @@ def _rows(source: JournalRange, day: date, zone: tzinfo, decimals: int) -> Itera
 
 def _bars(trades: pa.RecordBatch) -> Iterator[tuple[int, _Bar]]:
     """The bar of each id, in the order of their first trades."""
-    price, quantity = trades["price"], trades["quantity"]
+    price = trades["price"]
     factor = pa.decimal256(37, price.type.scale)  # Arrow refuses the type of a product of 38 digits each
+    quantity = trades["quantity"].cast(factor, safe=False)  # a sum of 128 bits would wrap around without an error
     numbered = (
         pa.table(trades)
+        .select(["instrument", "price"])
+        .append_column("quantity", quantity)
         .append_column("row", pa.array(np.arange(len(trades))))
-        .append_column("value", pc.multiply(price.cast(factor, safe=False), quantity.cast(factor, safe=False)))
+        .append_column("value", pc.multiply(price.cast(factor, safe=False), quantity))
         .append_column(
             "reported_quantity", pc.if_else(trades["reported"].is_valid(), quantity, pa.scalar(0, quantity.type))
         )

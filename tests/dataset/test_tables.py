@@ -279,6 +279,18 @@ def test_a_value_that_does_not_fit_fails_only_its_column(tick: str, message: str
     assert rows_of(journal.trades.select("quantity")) == [{"quantity": 1}]
 
 
+@pytest.mark.parametrize("trades", [2, 4])  # the sum of four wraps around in 128 bits, to 38 digits
+def test_a_day_report_refuses_a_volume_that_does_not_fit(trades: int, tmp_path: Path):
+    with (venue := WrittenVenue(tmp_path / "journal")).epoch():
+        venue.log_on(1)
+        venue.send(1, Instrument(1, "FINE", Decimal("1e-18"), Decimal(1)))
+        venue.send(1, Instrument(2, "BULK", Decimal(1), Decimal("9e7")))
+        for number, side in enumerate([Side.BUY, Side.SELL] * trades, 1):
+            venue.send(1, NewOrder(number, 2, side, 10**12, 1))
+    with pytest.raises(ConfigError, match="volume of BULK has more than 38 digits"):
+        day_report(open_journal(venue.folder).source)
+
+
 def test_a_rejected_order_cannot_make_a_table_unreadable(tmp_path: Path):
     with (venue := WrittenVenue(tmp_path / "journal")).epoch():
         venue.log_on(1)
