@@ -53,7 +53,7 @@ def command() -> None:
       seriatim journal dump my-venue/journal --count 5
       seriatim journal state my-venue/journal --json
     """
-    set_up_logs(as_json=False)
+    set_up_logs(as_json=False)  # for callers that bypass the entry point or redirect its streams, as the damage drill
 
 
 @command.command("state", short_help="Replay the journal and print its hashes.")
