@@ -106,11 +106,18 @@ def entries(venue: CustomerVenue, table: str) -> int:
     )
 
 
+def are_keys_evicted(venue: CustomerVenue, client: Client) -> bool:
+    """Each frame evicts only a few expired keys, so this sends some. An idle log would take minutes for a round's."""
+    client.publish_many("filler", [b""] * 100)
+    return not entries(venue, "idempotency_keys")
+
+
 def settle(venue: CustomerVenue) -> None:
     """Wait until everything has expired, and the snapshots and the retention have passed that point."""
-    wait_for(lambda: entries(venue, "sessions") <= LASTING_SESSIONS and not entries(venue, "idempotency_keys"))
+    wait_for(lambda: entries(venue, "sessions") <= LASTING_SESSIONS)
     wait_for(lambda: not entries(venue, "orders"))  # the tables are sampled, so a value may predate the last order
     with Client(venue.client_config(), name="filler") as client:
+        wait_for(partial(are_keys_evicted, venue, client))
         # The logs then end alike at each measurement, whatever the last round has left of a segment.
         client.publish_many("filler", (os.urandom(10_000) for _ in range(1_200)))
         for _ in range(SNAPSHOTS_HELD + 1):
