@@ -96,7 +96,7 @@ class _OrderEntry:
         prepared = trader.orders.prepare_message(text, trader.session.logic_version)
         if prepared.lacks_instrument and not is_final:
             return None
-        if not self._is_verified:
+        if prepared.lacks_instrument and not self._is_verified:
             prepared.mark_symbols_unverified()
         return trader.batches.open_for_client(prepared, self._exchange.client)
 
