@@ -98,4 +98,4 @@ class InstrumentLookup:
 
     def _finish(self, *, is_unavailable: bool) -> None:
         self._requested_at, self._is_unavailable = None, is_unavailable
-        self._gateway.finish_lookup()
+        self._gateway.finish_lookup(has_failed=is_unavailable)

@@ -78,8 +78,8 @@ class Gateway:
     def update_instruments(self, rows: NDArray[Any], quote_assets: list[tuple[int, str]]) -> None:
         """Merge a LISTING_WITH_MINIMUMS array into the instrument table of order entry."""
 
-    def finish_lookup(self) -> None:
-        """Complete the `Request.Instruments`, after any update."""
+    def finish_lookup(self, has_failed: bool) -> None:
+        """Complete the `Request.Instruments`, after any update. It has failed if no recorder has responded."""
 
     def set_market_minimums(self, rows: NDArray[Any] | None) -> None:
         """Set the minimums that the market data port lists. After None, its security lists wait for the next call."""

@@ -101,9 +101,28 @@ def test_a_cancel_after_unknown_symbols_does_not_wait_for_a_hung_recorder(deploy
             started_at = time.monotonic()
             for number in range(20):
                 client.send("D", order(str(number), 1, 1, "1", "NONE"))
-                assert client.receive()[103] == "1"
+                assert client.receive()[39] == "8"
             client.send("F", {11: "off", 41: "live", 55: "OAK", 54: 1, 60: TIME})
             assert (client.receive()[39], time.monotonic() - started_at < 10) == ("4", True)
+
+
+def test_a_new_symbol_is_not_called_unknown_while_no_recorder_responds(deployment: Deployment):
+    with deployment.another_gateway() as other, other.client("EARLY") as client:
+
+        def respond(kind: str, fields: dict, *tags: int) -> tuple:
+            client.send(kind, fields)
+            response = client.receive()
+            return tuple(response[tag] for tag in tags)
+
+        with suspended(deployment.recorder):
+            deployment.define(3, "FRESH")
+            code, text = respond("D", order("early", 1, 1, "1", "FRESH"), 103, 58)
+            assert (code, text.endswith("try again")) == ("0", True)
+            assert respond("q", {11: "all", 530: 1, 55: "FRESH", 60: TIME}, 532, 58) == ("0", text)
+            assert respond("x", {320: "new", 559: 0, 55: "FRESH"}, 560) == ("4",)
+            assert respond("x", {320: "old", 559: 0, 55: "OAK"}, 560) == ("0",)
+        wait_for(lambda: respond("D", order("early", 1, 1, "1", "FRESH"), 39) == ("0",))
+        assert respond("D", order("typo", 1, 1, "1", "NONE"), 103) == ("1",)
 
 
 def test_quickfix_stays_logged_on_while_the_node_is_down(deployment: Deployment, tmp_path: Path):

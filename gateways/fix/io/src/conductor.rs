@@ -217,7 +217,10 @@ pub enum OrderMessage {
     /// Updates the instrument table with a recorder's rows, and with the quote asset of each funded id.
     Instruments(Vec<RowWithMinimums>, Vec<(u32, String)>),
     /// Completes the [`ConductorRequest::Instruments`], after any update.
-    LookupFinished,
+    LookupFinished {
+        /// True if no recorder has responded.
+        has_failed: bool,
+    },
     /// Stops the gateway.
     Stop,
 }

@@ -193,7 +193,10 @@ impl<E: Environment> OrderEntry<E> {
                 self.shared.instruments.update(&rows);
                 self.shared.instruments.add_quote_assets(quote_assets);
             }
-            OrderMessage::LookupFinished => self.finish_lookup(),
+            OrderMessage::LookupFinished { has_failed } => {
+                self.shared.instruments.is_unverified = has_failed;
+                self.finish_lookup();
+            }
             OrderMessage::Stop => {
                 self.stop_deadline_ns = Some(now_ns + STOP_NS);
                 for (id, connection) in &mut self.connections {

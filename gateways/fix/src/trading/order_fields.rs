@@ -25,6 +25,8 @@ pub enum RequestError {
     NotMultiple(Tag, Size),
     /// The request is invalid for this reason, with this `Text` (58).
     Invalid(RejectReason, &'static str),
+    /// The symbol is unknown, but may have been listed since a recorder last responded.
+    SymbolUnverified,
     /// A field requests something that the venue does not support.
     Unsupported(Unsupported),
 }
@@ -36,8 +38,11 @@ const DAY_NS: i64 = 86_400_000_000_000;
 
 /// Returns the instrument of `Symbol` (55) or `SecurityID` (48).
 pub fn instrument_of<'a>(message: &Message, instruments: &'a Instruments) -> Result<&'a Instrument, RequestError> {
-    let instrument = symbol_of(message).and_then(|symbol| instruments.find(symbol));
-    instrument.ok_or(RequestError::Invalid(RejectReason::UnknownInstrument, "unknown Symbol (55)"))
+    match symbol_of(message).map(|symbol| instruments.find(symbol)) {
+        Some(Some(instrument)) => Ok(instrument),
+        Some(None) if instruments.is_unverified => Err(RequestError::SymbolUnverified),
+        _ => Err(RequestError::Invalid(RejectReason::UnknownInstrument, "unknown Symbol (55)")),
+    }
 }
 
 /// Returns an optional id, after checking its length.

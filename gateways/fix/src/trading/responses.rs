@@ -123,12 +123,23 @@ impl Responder {
                 self.text.extend_from_slice(text.as_bytes());
                 reason
             }
+            RequestError::SymbolUnverified => {
+                self.text.extend(b"the gateway does not know this Symbol (55), and no recorder responds; try again");
+                RejectReason::UnknownInstrument
+            }
             RequestError::Unsupported(field) => {
                 field.describe(&mut self.text);
                 RejectReason::InvalidInstructions
             }
         };
         self.rejected.record(message, reason);
+        self.encode_reject(message, error, reason, next_in)
+    }
+
+    /// Encodes the reject of a well-formed request, whose `Text` (58) is in `self.text`.
+    fn encode_reject(&mut self, message: &Message, error: &RequestError, reason: RejectReason, next_in: u64) -> &[u8] {
+        // FIX's codes for an unknown symbol would tell the client to give up, so it gets the generic ones.
+        let reason = if *error == RequestError::SymbolUnverified { RejectReason::NullVal } else { reason };
         let is_off_tick =
             self.version == Version::Fix50 && matches!(error, RequestError::NotMultiple(PRICE | STOP_PX, _));
         let code = |code| if is_off_tick { reasons::INVALID_PRICE_INCREMENT } else { code };

@@ -229,8 +229,8 @@ impl Gateway {
         self.loops.send_to_orders(OrderMessage::Instruments(rows.to_vec(), quote_assets));
     }
 
-    fn finish_lookup(&self) {
-        self.loops.send_to_orders(OrderMessage::LookupFinished);
+    fn finish_lookup(&self, has_failed: bool) {
+        self.loops.send_to_orders(OrderMessage::LookupFinished { has_failed });
     }
 
     fn set_market_minimums(&self, rows: Option<Buffer<RowWithMinimums>>) {

@@ -130,7 +130,7 @@ impl FixGateways {
     }
 
     fn finish_lookup(&self, gateway: usize) -> PyResult<()> {
-        self.send_to(gateway, OrderMessage::LookupFinished)
+        self.send_to(gateway, OrderMessage::LookupFinished { has_failed: false })
     }
 
     fn deliver_sources(

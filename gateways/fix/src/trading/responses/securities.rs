@@ -10,7 +10,7 @@ use crate::wire::tags::TEXT;
 use crate::wire::write::Body;
 use engine::command::{Instrument, OrderMinimums};
 use gateways::decimal::Decimal;
-use gateways::instruments::{Instruments, MinimumsById, symbol};
+use gateways::instruments::{Instruments, symbol};
 
 /// Maximum bytes of instrument entries per message. With the other fields they fit in a command of 16 KiB.
 const FRAGMENT_BYTES_MAX: usize = 15 * 1024;
@@ -21,6 +21,7 @@ const LIST_MAX: usize = 100_000;
 const VALID: u8 = 0;
 const UNSUPPORTED: u8 = 1;
 const NONE_FOUND: u8 = 2;
+const TEMPORARILY_UNAVAILABLE: u8 = 4;
 
 /// A fragment of a security list: one message.
 struct Fragment {
@@ -38,23 +39,22 @@ impl Responder {
     /// Responds to a `SecurityListRequest`, in as many fragments as needed.
     pub fn list(&mut self, message: &Message, next_in: u64, instruments: &Instruments, send: &mut impl FnMut(&[u8])) {
         let requested = symbol_of(message).and_then(|symbol| instruments.find(symbol));
-        let minimums = &instruments.minimums;
         let is_snapshot_request = message.get(SUBSCRIPTION_REQUEST_TYPE).is_none_or(|kind| kind == b"0");
         self.text.clear(); // the buffer is reused for the instrument entries
         match message.get(SECURITY_LIST_REQUEST_TYPE) {
             // Type 0 is Symbol, and type 4 is All Securities.
             Some(b"0") if is_snapshot_request => {
-                self.send_fragments(message, next_in, requested.into_iter(), minimums, send)
+                self.send_fragments(message, next_in, requested.into_iter(), instruments, send)
             }
             Some(b"4") if is_snapshot_request && symbol_of(message).is_some() => {
-                self.send_fragments(message, next_in, requested.into_iter(), minimums, send);
+                self.send_fragments(message, next_in, requested.into_iter(), instruments, send);
             }
             Some(b"4") if is_snapshot_request && instruments.all().count() > LIST_MAX => {
                 let reason_text = "too many instruments to list; request one Symbol (55) at a time";
                 send(self.business_reject(message, reason_text, next_in));
             }
             Some(b"4") if is_snapshot_request => {
-                self.send_fragments(message, next_in, instruments.all(), minimums, send)
+                self.send_fragments(message, next_in, instruments.all(), instruments, send)
             }
             _ => {
                 let empty_fragment = Fragment { result: UNSUPPORTED, total: 0, count: 0, end: 0, is_last: true };
@@ -68,14 +68,18 @@ impl Responder {
         message: &Message,
         next_in: u64,
         listed: impl Iterator<Item = &'a Instrument> + Clone,
-        minimums: &MinimumsById,
+        instruments: &Instruments,
         send: &mut impl FnMut(&[u8]),
     ) {
         let total = listed.clone().count();
-        let result = if total == 0 { NONE_FOUND } else { VALID };
+        let result = match total {
+            0 if instruments.is_unverified => TEMPORARILY_UNAVAILABLE,
+            0 => NONE_FOUND,
+            _ => VALID,
+        };
         let mut fragment = Fragment { result, total, count: 0, end: 0, is_last: false };
         for instrument in listed {
-            self.add_entry(instrument, minimums.get(&instrument.id).unwrap_or(&OrderMinimums::NONE));
+            self.add_entry(instrument, instruments.minimums.get(&instrument.id).unwrap_or(&OrderMinimums::NONE));
             if self.text.len() > FRAGMENT_BYTES_MAX {
                 send(self.fragment(message, next_in, &fragment));
                 self.text.drain(..fragment.end);
