@@ -66,8 +66,8 @@ def test_each_kind_of_freeze_ends_the_process_with_its_reason_and_its_stacks(sta
         ("beside(deadlock, 'seriatim-agent'); loop()", "thread 'seriatim-agent'", "deadlock"),
         ("time.sleep(0.5); beside(hold_gil); loop()", "GIL", "hold_gil"),
         ("time.sleep(0.5); beside(spin_with_gil); loop()", "GIL", "spin_with_gil"),
-        (f"subprocess.Popen([sys.executable, '-c', '{BUSY_CHILD}']); stop(); loop()", "stopped", "<module>"),
-        ("stop(); loop()", "stopped", "<module>"),
+        (f"subprocess.Popen([sys.executable, '-c', '{BUSY_CHILD}']); stop(); loop()", "stopped", "stop"),
+        ("stop(); loop()", "stopped", "stop"),
     ]
     processes = [start(f"notify_serving(); {code}") for code, _, _ in cases]
     for process, (_, reason, function) in zip(processes, cases, strict=True):
@@ -75,6 +75,16 @@ def test_each_kind_of_freeze_ends_the_process_with_its_reason_and_its_stacks(sta
         assert reason in process.exit_reason()
         assert any(line.endswith(f" in {function}") for line in process.log), process.log
     assert (processes[-1].log[-1], processes[2].was_killed) == ("orderly exit", True)
+
+
+def test_a_stopped_process_logs_its_stacks_before_it_begins_to_exit(start: Start):
+    """All threads resume together. If another wrote the stacks, the main one could exit meanwhile."""
+    others = "[beside(loop) for _ in range(20)]"
+    for process in [start(f"notify_serving(); {others}; stop(); loop()") for _ in range(4)]:
+        assert "stopped" in process.exit_reason()
+        header, *frames, last = list(process.log)[-4:]
+        assert header.startswith("Current thread"), process.log
+        assert ([frame.split()[-1] for frame in frames], last) == (["stop", "<module>"], "orderly exit")
 
 
 def test_a_child_that_outlives_the_process_does_not_hold_up_its_restart(start: Start, tmp_path: Path):

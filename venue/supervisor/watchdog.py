@@ -1,5 +1,6 @@
 """Watches a child process, and ends it if it is frozen."""
 
+import ctypes
 import json
 import signal
 import subprocess
@@ -53,12 +54,17 @@ class Watchdog:
         elif self._can_sample and self._process.returncode is None:
             self.freeze = self._detector.sample(now, self._pulses(), partial(process_activity, self._process.pid))
             if self.freeze is not None:
-                for number in STACKS_SIGNAL, signal.SIGTERM, signal.SIGCONT:
-                    self._process.send_signal(number)
+                self._end_process()
                 self._on_freeze(self.freeze.reason)
         wait_s = SAMPLE_INTERVAL_S if self.freeze is None else GRACE_S
         self._due_at = now + wait_s
         return wait_s
+
+    def _end_process(self) -> None:
+        """Direct the request for stacks to the main thread, so that it cannot begin to exit while they are written."""
+        ctypes.CDLL(None).tgkill(self._process.pid, self._process.pid, STACKS_SIGNAL)
+        for number in signal.SIGTERM, signal.SIGCONT:
+            self._process.send_signal(number)
 
     def _pulses(self) -> dict[str, Pulse]:
         pid, pulses = self._process.pid, dict[str, Pulse]()
