@@ -118,6 +118,11 @@ def pattern_of(line: str) -> str:
     return ".*?".join(map(re.escape, line.split("…")))
 
 
+def warnings_last(lines) -> list[str]:
+    """Move a program's logged warnings behind its own lines. Another thread may log them, earlier or later."""
+    return sorted(lines, key=lambda line: "[warning" in line)
+
+
 def check_excerpt(expected: list[str], printed: str) -> None:
     """Raise AssertionError unless the lines occur in `printed` in their order. White space is ignored."""
     rest = "".join(printed.split())
@@ -179,8 +184,8 @@ class Reader:
             return
         printed = self._run_to_completion([sys.executable, "-c", block.text])
         if block.prints is not None:
-            lines = "\n".join(line for line in printed.splitlines() if "[info" not in line)
-            assert re.fullmatch("\n".join(map(pattern_of, block.prints)), lines), printed
+            lines = "\n".join(warnings_last(line for line in printed.splitlines() if "[info" not in line))
+            assert re.fullmatch("\n".join(map(pattern_of, warnings_last(block.prints))), lines), printed
 
     def stop_servers(self, keep: int = 0) -> None:
         """Interrupt all but the first `keep` servers, newest first. Raise AssertionError if one has failed."""
