@@ -101,7 +101,7 @@ def test_a_cancel_after_unknown_symbols_does_not_wait_for_a_hung_recorder(deploy
             started_at = time.monotonic()
             for number in range(20):
                 client.send("D", order(str(number), 1, 1, "1", "NONE"))
-                assert client.receive()[39] == "8"
+                assert client.receive()[103] == "0"
             client.send("F", {11: "off", 41: "live", 55: "OAK", 54: 1, 60: TIME})
             assert (client.receive()[39], time.monotonic() - started_at < 10) == ("4", True)
 
