@@ -100,8 +100,10 @@ class InstrumentWatch:
         return self._requested_at
 
     def deadline(self, requested_at: float, timeout_s: float) -> float:
-        """Return the time at which a request is given up. Only the first waits `timeout_s` for a silent recorder."""
-        return min(self._unanswered_since, requested_at) + timeout_s
+        """Return the time at which a request is given up. Only the first waits `timeout_s` for a silent recorder. The
+        watch's own pause between queries does not count.
+        """
+        return min(self._unanswered_since, max(requested_at, self._next_requested_at)) + timeout_s
 
     @property
     def due_at(self) -> float:

@@ -58,6 +58,14 @@ def test_a_periodic_query_delivers_only_a_change(deployment: Deployment, watched
     poll_until(watch, lambda: new in delivered[-1]["id"])
 
 
+def test_the_pause_after_a_large_table_does_not_count_as_silence(watched: Watched, monkeypatch: pytest.MonkeyPatch):
+    watch, delivered = watched
+    monkeypatch.setattr(instrument_watch, "pause_after", lambda _: 1_000.0)
+    watch.request()
+    poll_until(watch, lambda: delivered)
+    assert watch.deadline(watch.request(), 2.0) == watch.due_at + 2.0
+
+
 def test_a_query_from_before_a_restore_is_not_delivered(watched: Watched):
     watch, delivered = watched
     watch.request()
