@@ -38,7 +38,7 @@ struct Entry {
 pub struct Instruments {
     /// As of the last update.
     pub minimums: MinimumsById,
-    /// True if no recorder responded to the FIX gateway's last lookup, so a symbol that is missing here may be new.
+    /// True if no recorder responded to the FIX gateway's last lookup, so this table may be outdated.
     pub is_unverified: bool,
     /// By id. They are boxed because ids may be sparse.
     entries: Vec<Option<Box<Entry>>>,

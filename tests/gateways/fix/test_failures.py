@@ -8,12 +8,14 @@ from pathlib import Path
 
 import pytest
 
+from seriatim.engine import SetPhase
 from seriatim.errors import Disconnected
 from seriatim.gateways.fix.message import encode, format_value
+from seriatim.schemas import TradingPhase
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.services import GatewayProcess
 from tests.bus.bus_help import has_logged, popen, suspended
-from tests.gateways.deployment import TIME, Deployment, LongTimeoutClient, order
+from tests.gateways.deployment import TIME, Deployment, LongTimeoutClient, deployed, order, request
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = pytest.mark.system
@@ -120,9 +122,25 @@ def test_a_new_symbol_is_not_called_unknown_while_no_recorder_responds(deploymen
             assert (code, text.endswith("try again")) == ("0", True)
             assert respond("q", {11: "all", 530: 1, 55: "FRESH", 60: TIME}, 532, 58) == ("0", text)
             assert respond("x", {320: "new", 559: 0, 55: "FRESH"}, 560) == ("4",)
-            assert respond("x", {320: "old", 559: 0, 55: "OAK"}, 560) == ("0",)
+            assert respond("x", {320: "all", 559: 4}, 560) == ("4",)
+            assert respond("e", {324: "new", 263: 0, 55: "FRESH"}, 380) == ("0",)
+            assert respond("AF", {584: "new", 585: 1, 55: "FRESH"}, 380, 58) == ("0", text)
         wait_for(lambda: respond("D", order("early", 1, 1, "1", "FRESH"), 39) == ("0",))
         assert respond("D", order("typo", 1, 1, "1", "NONE"), 103) == ("1",)
+
+
+def test_a_halted_instrument_is_not_called_open_while_no_recorder_responds(tmp_path: Path):
+    with deployed(tmp_path) as deployment, deployment.another_gateway() as other, other.client("CURIOUS") as client:
+        instrument, venue = {324: "oak", 263: 0, 55: "OAK"}, {335: "day", 263: 0}
+        assert request(client, "e", instrument)[326] == "17"
+        with suspended(deployment.recorder):
+            deployment.venue.administer(SetPhase(TradingPhase.HALT, 1))
+            for response in request(client, "e", instrument), request(client, "g", venue):
+                assert (response.kind, response.get(58)) == ("j", "no recorder responds; try again")
+            assert request(client, "g", {335: "updates", 263: 1})[340] == "2"
+        assert client.receive()[340] == "1", "an update corrects the subscriber's status"
+        assert request(client, "e", instrument)[326] == "2"
+        assert request(client, "g", venue)[340] == "1"
 
 
 def test_quickfix_stays_logged_on_while_the_node_is_down(deployment: Deployment, tmp_path: Path):

@@ -21,6 +21,9 @@ use crate::wire::write::Body;
 use engine::event::RejectReason;
 use gateways::decimal::Decimal;
 
+/// `Text` (58) of the reject of a status request, if the status in the instrument table may be outdated.
+const NO_RECORDER: &str = "no recorder responds; try again";
+
 /// Encodes responses as commands. Reuses its buffers, so it does not allocate in steady state.
 pub struct Responder {
     version: Version,

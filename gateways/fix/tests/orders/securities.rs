@@ -76,6 +76,24 @@ fn a_security_status_has_the_trading_phase() {
 }
 
 #[test]
+fn a_request_for_current_data_is_refused_after_a_failed_lookup() {
+    let mut fixture = OrderFixture::new(&[Fix44]);
+    fixture.instruments.is_unverified = true;
+    for list in ["559=4", "559=0 55=OAK", "559=0 55=ASH"] {
+        assert_eq!(respond(&mut fixture, &format!("35=x 320=L {list}")), ["35=y|320=L|393=0|560=4|893=Y|"]);
+    }
+    for status in ["35=e 324=S 263=0 55=OAK", "35=e 324=S 263=0 55=ASH", "35=g 335=S 263=0", "35=AF 584=S 585=1 55=ASH"]
+    {
+        let response = &respond(&mut fixture, status)[0];
+        assert_eq!([35, 379].map(|tag| field(response, tag)), ["j", "S"], "{status}");
+        assert!(field(response, 58).ends_with("try again"), "{response}");
+    }
+    // A subscription is corrected later, and the session knows its own orders.
+    let requests = ["35=g 335=S 263=1", "35=g 335=S 263=2", "35=AF 584=S 585=1 55=OAK", "35=AF 584=S 585=7"];
+    assert_eq!(fixture.exchange(&requests, &[35]), ["h", "h", "8", "8"]);
+}
+
+#[test]
 fn a_security_id_selects_the_instrument_only_as_an_exchange_symbol() {
     let mut fixture = OrderFixture::new(&[Fix50]);
     let requests = [

@@ -135,6 +135,9 @@ fn status_filter_of(message: &Message, instruments: &Instruments) -> Result<Opti
         _ => return Err(RequestError::Invalid(RejectReason::UnknownCommand, "MassStatusReqType (585) must be 1 or 7")),
     };
     let instrument = symbol.map(|symbol| instruments.find(symbol).map(|instrument| instrument.id));
+    if instrument == Some(None) && instruments.is_unverified {
+        return Err(RequestError::SymbolUnverified);
+    }
     let (side, account) = (side_filter_of(message)?, None);
     Ok((instrument != Some(None)).then_some(MassCancel { instrument: instrument.flatten(), side, account }))
 }

@@ -1,6 +1,6 @@
 //! Responses to `SecurityListRequest` (x) and `SecurityStatusRequest` (e).
 
-use super::{Responder, Version};
+use super::{NO_RECORDER, Responder, Version};
 use crate::trading::client_id::ID_BYTES_MAX;
 use crate::trading::order_tags::*;
 use crate::trading::security_status;
@@ -35,6 +35,12 @@ struct Fragment {
     is_last: bool,
 }
 
+impl Fragment {
+    fn empty(result: u8) -> Self {
+        Self { result, total: 0, count: 0, end: 0, is_last: true }
+    }
+}
+
 impl Responder {
     /// Responds to a `SecurityListRequest`, in as many fragments as needed.
     pub fn list(&mut self, message: &Message, next_in: u64, instruments: &Instruments, send: &mut impl FnMut(&[u8])) {
@@ -43,6 +49,9 @@ impl Responder {
         self.text.clear(); // the buffer is reused for the instrument entries
         match message.get(SECURITY_LIST_REQUEST_TYPE) {
             // Type 0 is Symbol, and type 4 is All Securities.
+            Some(b"0" | b"4") if is_snapshot_request && instruments.is_unverified => {
+                send(self.fragment(message, next_in, &Fragment::empty(TEMPORARILY_UNAVAILABLE)));
+            }
             Some(b"0") if is_snapshot_request => {
                 self.send_fragments(message, next_in, requested.into_iter(), instruments, send)
             }
@@ -56,10 +65,7 @@ impl Responder {
             Some(b"4") if is_snapshot_request => {
                 self.send_fragments(message, next_in, instruments.all(), instruments, send)
             }
-            _ => {
-                let empty_fragment = Fragment { result: UNSUPPORTED, total: 0, count: 0, end: 0, is_last: true };
-                send(self.fragment(message, next_in, &empty_fragment));
-            }
+            _ => send(self.fragment(message, next_in, &Fragment::empty(UNSUPPORTED))),
         }
     }
 
@@ -72,11 +78,7 @@ impl Responder {
         send: &mut impl FnMut(&[u8]),
     ) {
         let total = listed.clone().count();
-        let result = match total {
-            0 if instruments.is_unverified => TEMPORARILY_UNAVAILABLE,
-            0 => NONE_FOUND,
-            _ => VALID,
-        };
+        let result = if total == 0 { NONE_FOUND } else { VALID };
         let mut fragment = Fragment { result, total, count: 0, end: 0, is_last: false };
         for instrument in listed {
             self.add_entry(instrument, instruments.minimums.get(&instrument.id).unwrap_or(&OrderMinimums::NONE));
@@ -141,6 +143,9 @@ impl Responder {
                 "SubscriptionRequestType (263) must be 0 on the order entry port",
                 next_in,
             );
+        }
+        if instruments.is_unverified {
+            return self.business_reject(message, NO_RECORDER, next_in);
         }
         let symbol = symbol_of(message).filter(|symbol| symbol.len() <= ID_BYTES_MAX).unwrap_or(NO_SYMBOL);
         let phase = instruments.find(symbol).and_then(|instrument| instruments.phase(instrument.id));

@@ -1,6 +1,6 @@
 //! `TradingSessionStatus` (h): the state of the whole venue, on request and whenever it changes.
 
-use super::{Responder, Version};
+use super::{NO_RECORDER, Responder, Version};
 use crate::trading::field_rules;
 use crate::trading::order_fields::{RequestError, echoable, required_id};
 use crate::trading::order_tags::*;
@@ -44,6 +44,8 @@ impl Responder {
         }
         let status = status_of(instruments);
         match message.get(SUBSCRIPTION_REQUEST_TYPE) {
+            // A subscription is accepted, because an update corrects its status once a recorder responds.
+            Some(b"0") if instruments.is_unverified => return self.business_reject(message, NO_RECORDER, next_in),
             Some(b"0") => {}
             Some(b"1") => {
                 self.status_subscription =
