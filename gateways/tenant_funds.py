@@ -16,16 +16,19 @@ STRANDED = (
 
 
 def tenant_funds(
-    config: ClientConfig, labels: Iterable[str], check: Callable[[], None] = lambda: None
+    config: ClientConfig,
+    labels: Iterable[str],
+    check: Callable[[], None] = lambda: None,
+    pool: RecorderConnectionPool | None = None,
 ) -> dict[str, str]:
     """Return each of these tenants that has a wallet, with its totals as text, which is empty if all are 0. Blocks, and
     raises SeriatimError.
     """
     found: dict[str, str] = {}
-    with closing(RecorderConnectionPool()) as pool:
+    with closing(RecorderConnectionPool()) as own_pool:
         for label in labels:
             try:
-                funds = query_funds(config, pool, check, tenant=label, asks_node=False)
+                funds = query_funds(config, pool or own_pool, check, tenant=label, asks_node=False)
             except FollowRefused as refusal:
                 if refusal.reason != FollowEnd.UNSUPPORTED_VERSION:
                     raise

@@ -68,12 +68,14 @@ class KeyDirectory:
     def __init__(
         self,
         config: Callable[[], ClientConfig],
+        pool: RecorderConnectionPool,
+        *,
         logs_on: Callable[[Owner], bool],
         record_tag: Callable[[KeySession, str], Awaitable[None]],
         on_owners: Callable[[dict[str, ClientOwner], set[str]], None],
         is_customer: Callable[[str], bool],
     ) -> None:
-        self._on_owners, self._is_customer = on_owners, is_customer
+        self._pool, self._on_owners, self._is_customer = pool, on_owners, is_customer
         self._config, self._logs_on, self._record_tag = config, logs_on, record_tag
         self.sessions: dict[str, KeySession] = {}
         """The session of each key without a user, by `default_name`."""
@@ -89,11 +91,13 @@ class KeyDirectory:
         """The users whose keys have changed since the last `reassign`."""
         self._key_changes = KeyChanges()
 
-    async def load(self, keys: tuple[ApiKey, ...], pool: RecorderConnectionPool) -> None:
+    async def load(self, keys: tuple[ApiKey, ...]) -> None:
         """Adopt the keys at a start. Raises SeriatimError."""
-        states = await asyncio.to_thread(gateway_sessions, self._config(), pool)
+        states = await asyncio.to_thread(gateway_sessions, self._config(), self._pool)
         if self._config().key:
-            keys = with_recorded_users(keys, states, await asyncio.to_thread(named_sessions, self._config(), pool))
+            keys = with_recorded_users(
+                keys, states, await asyncio.to_thread(named_sessions, self._config(), self._pool)
+            )
         self._by_name, self.credentials = {}, {b""}  # an earlier attempt may have failed
         self._adopt(keys)
         self._key_changes.add(self.keys)
@@ -191,7 +195,7 @@ class KeyDirectory:
         users, self._changed_users = self._changed_users, set()
         try:
             await self._assign(
-                await asyncio.to_thread(gateway_sessions, self._config(), None, _prefixes({"", *users})), users
+                await asyncio.to_thread(gateway_sessions, self._config(), self._pool, _prefixes({"", *users})), users
             )
         except SeriatimError:
             self._changed_users |= users
@@ -199,7 +203,7 @@ class KeyDirectory:
 
     async def _assign(self, states: list[GatewaySession], users: Collection[str] | None) -> None:
         """`states` has the sessions of all keys without a user, and of these `users`; None for all."""
-        sessions = await asyncio.to_thread(named_sessions, self._config())
+        sessions = await asyncio.to_thread(named_sessions, self._config(), self._pool)
         stopped = {state.session for state in states if state.is_disabled or state.is_killed}
         disabled = {state.name for state in states if state.is_disabled and state.owner == self._config().user}
         funded, tags = await self._affected_funds(sessions), {it.name: it.client_tag for it in sessions}
@@ -247,7 +251,7 @@ class KeyDirectory:
         """Return the `tenant_funds` of the changed keys, including those of a reload that comes meanwhile."""
         funded, queried = dict[str, str](), set[str]()
         while labels := self._key_changes.affected_tenants(sessions) - queried:
-            funded |= await asyncio.to_thread(tenant_funds, self._config(), labels)
+            funded |= await asyncio.to_thread(tenant_funds, self._config(), labels, pool=self._pool)
             queried |= labels
         return funded
 
@@ -256,7 +260,7 @@ class KeyDirectory:
         key_session = self.sessions.get(owner.session)
         if key_session is None or not (predecessor := predecessor_of(key_session.name)):
             return 0
-        states = states or await asyncio.to_thread(gateway_sessions, self._config(), None, [PREFIX])
+        states = states or await asyncio.to_thread(gateway_sessions, self._config(), self._pool, [PREFIX])
         own = [it for it in states if it.owner == self._config().user]
         is_used = any(it.name == key_session.name and it.last_event for it in own)
         if not is_used and any(it.session == predecessor and (it.is_disabled or it.is_killed) for it in own):

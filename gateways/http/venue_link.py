@@ -89,10 +89,11 @@ class VenueLink:
         self.lister = ClientLister("key:", lambda: self._config)
         self.directory = KeyDirectory(
             lambda: self._config,
-            lambda owner: owner in self._logons,
-            self._record_tag,
-            self.lister.update,
-            self.customer_keys.may_trade,
+            self.recorder_pool,
+            logs_on=lambda owner: owner in self._logons,
+            record_tag=self._record_tag,
+            on_owners=self.lister.update,
+            is_customer=self.customer_keys.may_trade,
         )
         self._reloading: asyncio.Task[None] | None = None
         self._recent = IdleCache[Owner, bool]()
@@ -128,7 +129,7 @@ class VenueLink:
         await self.instruments.load()
         if error := await self.customer_keys.start_refresh():
             raise error
-        await self.directory.load(keys, self.recorder_pool)
+        await self.directory.load(keys)
         await self.wait_until_listed(self._config.timeout_s)
 
     async def wait_until_listed(self, timeout_s: float, name: str = "") -> None:
@@ -290,7 +291,7 @@ class VenueLink:
         if (assigned := self.directory.sessions.get(owner.session)) is None:
             return None
         key = session_key(assigned.name, self._config.user)
-        sessions = await asyncio.to_thread(gateway_sessions, self._config, None, [key])
+        sessions = await asyncio.to_thread(gateway_sessions, self._config, self.recorder_pool, [key])
         return next((each.session for each in sessions if session_key(each.name, each.owner) == key), None)
 
     @property
