@@ -19,6 +19,7 @@ from seriatim.engine import (
 )
 from seriatim.errors import CommandRejected, ConfigError, FollowRefused
 from seriatim.gateways.http.keys import hash_of
+from seriatim.tools.commands.admin import added_owner
 from tests.gateways.customer_venue import BID, CustomerVenue, logs_on
 from tests.waiting import TIMEOUT_S
 
@@ -29,6 +30,12 @@ pytestmark = [pytest.mark.system, pytest.mark.timeout(400)]
 def venue(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory):
     with CustomerVenue(tmp_path_factory.mktemp("customers"), request.param) as venue:
         yield venue
+
+
+@pytest.fixture(autouse=True)
+def add_waits_for_the_record(monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.setattr(added_owner, "RECORD_TIMEOUT_S", TIMEOUT_S)
+    monkeypatch.setattr(added_owner, "CLIENT_TIMEOUT_S", TIMEOUT_S)
 
 
 def socket(port: int, path: str, key: str):

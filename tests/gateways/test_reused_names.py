@@ -338,6 +338,20 @@ def test_a_customer_whose_name_a_user_takes_is_shown_as_locked(tmp_path: Path):
         assert not logs_on(venue, "user", "c1", tmp_path / "key")
 
 
+def test_access_to_funds_that_no_recorder_can_report_gets_a_warning(tmp_path: Path):
+    with CustomerVenue(tmp_path) as venue:
+        venue.operate(*venue.sign_up("c1"))
+        (recorder,) = (it for it in processes(venue.process.pid) if "\0recorder\0" in (it / "cmdline").read_text())
+        os.kill(int(recorder.name), signal.SIGSTOP)
+        try:
+            added = venue.admin("fix-client", "add", "ACME", tmp_path / "password", "--user=c1")
+        finally:
+            with suppress(ProcessLookupError):
+                os.kill(int(recorder.name), signal.SIGCONT)
+        assert (added.returncode, "funds show fix:ACME" in added.stderr) == (0, True)
+        wait_for(lambda: "c1" in venue.admin("funds", "show", "fix:ACME").stdout)
+
+
 def test_a_restore_gives_nobody_the_funds_of_an_earlier_key_of_that_name(tmp_path: Path):
     with CustomerVenue(tmp_path, has_keys=False) as venue:
         assert venue.admin("api-key", "add", "jones", tmp_path / "old").returncode == 0
