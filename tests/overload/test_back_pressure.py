@@ -119,8 +119,12 @@ def test_a_throttled_fix_firm_gets_every_response_and_its_neighbour_trades(tmp_p
     assert sum(status == "8" for _, status in statuses) > 12_000
 
 
+@pytest.mark.serial
 def test_cancel_on_disconnect_does_not_wait_for_the_backlog_of_a_throttled_fix_firm(tmp_path: Path):
-    count, tables = 14_000, '[fix.client.HEAVY]\ncancel-on-disconnect = "0s"\n'
+    """The node allows 10,000 rejects and 1,000 more a second, so it throttles this flood only above 2,000 orders a
+    second. Beside other tests, an unoptimized gateway can be slower.
+    """
+    count, tables = 20_000, '[fix.client.HEAVY]\ncancel-on-disconnect = "0s"\n'
     with LoadedVenue(tmp_path, 1, tables=tables) as venue, venue.client() as operator:
         operator.call(SetLimits(RiskScope.ACCOUNT, 7, rate_interval_ns=10**9, messages_max=10))
         (heavy := venue.firm("HEAVY")).log_on()
