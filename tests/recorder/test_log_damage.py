@@ -112,6 +112,7 @@ def check_damaged(folder: Path, expected: dict[int, object], damage: object) -> 
     return found != expected
 
 
+@pytest.mark.timeout(900)
 @short_and_long("flips", 100, 3_000)
 @pytest.mark.parametrize("version", [1, 2])
 def test_a_flipped_bit_changes_no_answer(tmp_path: Path, flips: int, version: int):
