@@ -341,15 +341,22 @@ def test_a_customer_whose_name_a_user_takes_is_shown_as_locked(tmp_path: Path):
 def test_access_to_funds_that_no_recorder_can_report_gets_a_warning(tmp_path: Path):
     with CustomerVenue(tmp_path) as venue:
         venue.operate(*venue.sign_up("c1"))
-        (recorder,) = (it for it in processes(venue.process.pid) if "\0recorder\0" in (it / "cmdline").read_text())
-        os.kill(int(recorder.name), signal.SIGSTOP)
+        (recorder,) = venue.recorder_pids()
+        os.kill(recorder, signal.SIGSTOP)
         try:
             added = venue.admin("fix-client", "add", "ACME", tmp_path / "password", "--user=c1")
         finally:
             with suppress(ProcessLookupError):
-                os.kill(int(recorder.name), signal.SIGCONT)
+                os.kill(recorder, signal.SIGCONT)
         assert (added.returncode, "funds show fix:ACME" in added.stderr) == (0, True)
         wait_for(lambda: "c1" in venue.admin("funds", "show", "fix:ACME").stdout)
+
+
+def test_a_logic_version_that_locks_no_names_gets_no_warning(tmp_path: Path):
+    with CustomerVenue(tmp_path, venue_file="[node]\nlogic-version = 8\n[user]\n") as venue:
+        for kind in ("user", "api-key", "fix-client"):
+            added = venue.admin(kind, "add", "ann", tmp_path / kind)
+            assert (added.returncode, "not checked" in added.stderr) == (0, False)
 
 
 def test_a_restore_gives_nobody_the_funds_of_an_earlier_key_of_that_name(tmp_path: Path):

@@ -14,7 +14,6 @@ from seriatim import Client
 from seriatim.engine import COMMAND, CommandKind, OrdType, Side, TimeInForce
 from seriatim.gateways.fix.client import FixClient
 from seriatim.marketdata import Receiver
-from tests.tools.processes import children
 from tests.venue import Up
 from tests.waiting import TIMEOUT_S
 
@@ -47,13 +46,6 @@ class LoadedVenue(Up):
     def firm(self, sender: str, port: str = "fix") -> FixClient:
         settings = {"target": "SERIATIM", "heartbeat_s": 600, "timeout_s": TIMEOUT_S}
         return FixClient("127.0.0.1", self.ports[port], sender=sender, **settings)
-
-    def recorder_pids(self) -> list[int]:
-        return [
-            pid
-            for pid in children(self.process.pid)
-            if "recorder" in Path(f"/proc/{pid}/cmdline").read_text().split("\0")
-        ]
 
 
 def crossing_orders(count: int) -> np.ndarray:

@@ -16,6 +16,7 @@ from seriatim.cluster.clients import venue_config
 from seriatim.config import ClientConfig
 from seriatim.venue.supervisor.driver import fresh_aeron_dir
 from tests.command_line import SERIATIM
+from tests.tools.processes import children
 from tests.waiting import TIMEOUT_S, wait_for
 
 LISTENERS = "http", "http-market-data", "fix", "fix-market-data"
@@ -93,6 +94,13 @@ class Up:
             kill_tree(self.process.pid)
             self.process.wait()
         shutil.rmtree(self.aeron_dir, ignore_errors=True)
+
+    def recorder_pids(self) -> list[int]:
+        return [
+            pid
+            for pid in children(self.process.pid)
+            if "recorder" in Path(f"/proc/{pid}/cmdline").read_text().split("\0")
+        ]
 
     def client_config(self, user: str = "", **settings: Any) -> ClientConfig:
         """The settings of a client that logs on as `user`, by default as the operator. `settings` override them."""

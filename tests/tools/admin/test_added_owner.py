@@ -7,7 +7,7 @@ import click
 import pytest
 
 from seriatim.client._owners import OwnerFunds
-from seriatim.engine.state.credentials import BindingStatus
+from seriatim.engine.state.credentials import BindingStatus, Credentials
 from seriatim.errors import ConfigError, NoAnswer
 from seriatim.tools.commands.admin import added_owner
 from tests.waiting import TIMEOUT_S
@@ -28,10 +28,11 @@ def check(monkeypatch: pytest.MonkeyPatch, tmp_path):
         processes = [SimpleNamespace(kind=kind, files={}) for kind in running]
         monkeypatch.setattr(added_owner, "venue_processes", lambda _: processes)
         monkeypatch.setattr(added_owner, "query_owner", query_owner)
+        monkeypatch.setattr(added_owner, "query_credentials", lambda *_, **__: (1, Credentials({}, {})))
         with click.Context(click.Command("add")):
             added_owner.check_not_locked(name, cluster=None, key_file=None, aeron_dir=str(tmp_path))
 
-    monkeypatch.setattr(added_owner, "RECORD_TIMEOUT_S", 0, raising=False)
+    monkeypatch.setattr(added_owner, "RECORD_TIMEOUT_S", 0)
     return run
 
 

@@ -10,7 +10,7 @@ import click
 from seriatim._common.limits import CLIENT_TIMEOUT_S
 from seriatim._reload.apply import venue_processes
 from seriatim._transport.recorder_connection import RecorderConnectionPool
-from seriatim.client._owners import OwnerFunds, query_owner
+from seriatim.client._owners import OwnerFunds, query_credentials, query_owner
 from seriatim.config import IPC, ClientConfig
 from seriatim.engine.funds import TENANT_PREFIX
 from seriatim.engine.state.credentials import BindingStatus
@@ -60,6 +60,8 @@ def _warn_unchecked(name: str, reason: str) -> None:
 def _once_recorded(config: ClientConfig, name: str) -> OwnerFunds | None:
     with closing(RecorderConnectionPool()) as pool:
         found = query_owner(config, name, pool=pool)
+        if not _is_recorded(name, found) and query_credentials(config, pool=pool)[1] is None:
+            return found  # the log's logic version records no credentials, and locks no name
         deadline = time.monotonic() + RECORD_TIMEOUT_S
         while not _is_recorded(name, found):
             if time.monotonic() >= deadline:
