@@ -6,7 +6,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Iterator
-from contextlib import ExitStack
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from subprocess import PIPE
 
@@ -78,29 +78,75 @@ with Aeron(sys.argv[1], driver_timeout_ms=2_000) as aeron:
 """
 
 
-@pytest.mark.system
-@pytest.mark.parametrize("first", ["driver", "client"])
-def test_driver_and_client_survive_a_paused_machine(tmp_path: Path, first: str) -> None:
-    """The pause exceeds both liveness timeouts, as when a virtual machine is migrated."""
-    directory = str(tmp_path / "aeron")
+@contextmanager
+def driver_and_client(folder: Path, program: str, **environment: str) -> Iterator[list[subprocess.Popen[str]]]:
+    """Yield both processes, and then check that the client still works."""
+    directory = str(folder / "aeron")
     with ExitStack() as stack:
-        driver = subprocess.Popen([sys.executable, "-c", SHORT_TIMEOUT_DRIVER_PROGRAM, directory])
+        driver = subprocess.Popen([sys.executable, "-c", SHORT_TIMEOUT_DRIVER_PROGRAM, directory], text=True)
         stack.callback(driver.wait)
         stack.callback(driver.kill)
         wait_for(lambda: is_driver_active(directory))
-        client = stack.enter_context(
-            subprocess.Popen([sys.executable, "-c", CLIENT_PROGRAM, directory], stdin=PIPE, stdout=PIPE, text=True)
-        )
+        command, pipes = [sys.executable, "-c", program, directory], {"stdin": PIPE, "stdout": PIPE}
+        client = stack.enter_context(subprocess.Popen(command, env=os.environ | environment, text=True, **pipes))
+        stack.callback(client.kill)
         assert client.stdout.readline() == "ready\n"
-        processes = [driver, client] if first == "driver" else [client, driver]
-        for process in processes:
-            freeze(process)
-        time.sleep(PAUSE_S)
-        for process in processes:
-            process.send_signal(signal.SIGCONT)
-            time.sleep(0.3)
+        yield [driver, client]
         output, _ = client.communicate("\n", timeout=TIMEOUT_S)
         assert output == "lives\n"
+
+
+def pause(*processes: subprocess.Popen[str]) -> None:
+    """Pause for longer than both liveness timeouts, as when a virtual machine is migrated, and resume in this order."""
+    for process in processes:
+        freeze(process)
+    time.sleep(PAUSE_S)
+    for process in processes:
+        process.send_signal(signal.SIGCONT)
+        time.sleep(0.3)
+
+
+@pytest.mark.system
+@pytest.mark.parametrize("first", ["driver", "client"])
+def test_driver_and_client_survive_a_paused_machine(tmp_path: Path, first: str) -> None:
+    with driver_and_client(tmp_path, CLIENT_PROGRAM) as processes:
+        pause(*processes if first == "driver" else reversed(processes))
+
+
+STOPPING_CLOCK = """
+#define _GNU_SOURCE
+#include <signal.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+static volatile sig_atomic_t is_armed;
+static void arm(int number) { is_armed = 1; }
+__attribute__((constructor)) static void install(void) { signal(SIGUSR1, arm); }
+
+int clock_gettime(clockid_t clock, struct timespec *time)
+{
+    int result = syscall(SYS_clock_gettime, clock, time);
+    if (is_armed && CLOCK_REALTIME_COARSE == clock)
+    {
+        is_armed = 0;
+        raise(SIGSTOP);
+    }
+    return result;
+}
+"""
+"""After SIGUSR1, stops the process at its next read of Aeron's wall clock, which is the last before a duty cycle."""
+
+
+@pytest.mark.system
+def test_a_client_survives_a_pause_within_a_duty_cycle(tmp_path: Path) -> None:
+    library = tmp_path / "stopping_clock.so"
+    subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", library], input=STOPPING_CLOCK, text=True, check=True)
+    preload = f"{os.environ.get('LD_PRELOAD', '')} {library}"
+    with driver_and_client(tmp_path, CLIENT_PROGRAM, LD_PRELOAD=preload) as (driver, client):
+        client.send_signal(signal.SIGUSR1)
+        wait_for(lambda: os.waitid(os.P_PID, client.pid, os.WSTOPPED | os.WNOHANG | os.WNOWAIT))
+        pause(client, driver)
 
 
 IN_ANOTHER_PID_NAMESPACE = """

@@ -135,6 +135,15 @@ int seriatim_driver_survive_clock_steps(aeron_driver_t *driver)
     return 0;
 }
 
+/* The monotonic clock as checked before the running duty cycle of this thread's client, or 0. */
+static _Thread_local int64_t cycle_steady_ns;
+
+/* A client's monotonic clock. It stands still too: Aeron ends a client that sees too long a time between two cycles. */
+static int64_t cycle_clock_ns(void)
+{
+    return 0 != cycle_steady_ns ? cycle_steady_ns : aeron_nano_clock();
+}
+
 /* Skips the duty cycle while the driver looks dead by the wall clock only: the driver will apply the step shortly.
  * Unlike in stock Aeron, a paused client does not terminate itself. If the driver ran meanwhile and timed the
  * client out, the driver reports that. */
@@ -143,12 +152,13 @@ static int client_do_work(void *state)
     steady_client_t *steady = state;
     aeron_client_conductor_t *conductor = &steady->client->conductor;
     int64_t heartbeat_ms = aeron_mpsc_rb_consumer_heartbeat_time_value(&conductor->to_driver_buffer);
-    int64_t steady_ms = steady_clock_ms(), timeout_ms = (int64_t)conductor->driver_timeout_ms;
+    int64_t steady_ns = aeron_nano_clock(), steady_ms = steady_ns / 1000000;
+    int64_t timeout_ms = (int64_t)conductor->driver_timeout_ms;
     bool was_paused = steady_ms - steady->steady_ms >= PAUSE_MS_MIN;
     steady->steady_ms = steady_ms;
     if (was_paused)
     {
-        conductor->time_of_last_service_ns = conductor->nano_clock();
+        conductor->time_of_last_service_ns = steady_ns;
     }
     if (heartbeat_ms != steady->heartbeat_ms || was_paused)
     {
@@ -161,7 +171,11 @@ static int client_do_work(void *state)
     {
         return 0;
     }
-    return work_at(wall_ms, steady->do_work, steady->client);
+    int64_t outer_ns = cycle_steady_ns;
+    cycle_steady_ns = steady_ns;
+    int work = work_at(wall_ms, steady->do_work, steady->client);
+    cycle_steady_ns = outer_ns;
+    return work;
 }
 
 static void client_on_close(void *state)
@@ -179,10 +193,11 @@ int seriatim_client_survive_clock_steps(aeron_t *client)
         return SERIATIM_AERON;
     }
     steady->client = client;
-    steady->steady_ms = steady_clock_ms();
+    steady->steady_ms = aeron_nano_clock() / 1000000;
     steady->do_work = client->runner.do_work;
     steady->on_close = client->runner.on_close;
     client->conductor.epoch_clock = cycle_clock_ms;
+    client->conductor.nano_clock = cycle_clock_ns;
     client->runner.agent_state = steady;
     client->runner.do_work = client_do_work;
     client->runner.on_close = client_on_close;
