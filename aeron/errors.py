@@ -45,7 +45,10 @@ class ClientTimeoutError(AeronError):
 
 
 class ConductorServiceTimeoutError(AeronError):
-    """The client's conductor was stalled for longer than the liveness timeout."""
+    """The client's conductor did no work for longer than the liveness timeout.
+
+    A pause of a second or more does not count. If the driver ran meanwhile, it reports `ClientTimeoutError` instead.
+    """
 
 
 class BufferFullError(AeronError):

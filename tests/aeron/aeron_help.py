@@ -53,6 +53,13 @@ def receive(subscription: Subscription, count: int) -> list[bytes]:
     return received
 
 
+def compile_library(source: str, folder: Path) -> str:
+    """Compile C source to a shared library for `LD_PRELOAD`, and return its path."""
+    library = str(folder / "preloaded.so")
+    subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", library], input=source, text=True, check=True)
+    return library
+
+
 def run_program(source: str, **environment: str) -> subprocess.CompletedProcess[str]:
     """Run Python source in a subprocess, with faulthandler and resource warnings."""
     return subprocess.run(

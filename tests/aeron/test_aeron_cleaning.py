@@ -1,10 +1,9 @@
 """The driver, patched to use Seriatim's cleaning function, zeroes the consumed part of an IPC term."""
 
-import subprocess
 from pathlib import Path
 
 import pytest
-from aeron_help import offer_until_sent, run_program
+from aeron_help import compile_library, offer_until_sent, run_program
 
 from seriatim.aeron import Aeron, MediaDriver
 from tests.waiting import wait_for
@@ -57,8 +56,6 @@ def test_exactly_the_consumed_bytes_are_zeroed(driver: MediaDriver, aeron: Aeron
 
 @pytest.mark.system
 def test_on_amd_processors_a_term_is_not_zeroed_with_memset(tmp_path: Path) -> None:
-    library = str(tmp_path / "memset.so")
-    subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", library], input=COUNTING_MEMSET, text=True, check=True)
-    result = run_program(COUNT_MEMSETS, LD_PRELOAD=library)
+    result = run_program(COUNT_MEMSETS, LD_PRELOAD=compile_library(COUNTING_MEMSET, tmp_path))
     is_amd = "AuthenticAMD" in Path("/proc/cpuinfo").read_text()
     assert result.stdout == ("0\n" if is_amd else "1\n"), result.stderr

@@ -11,7 +11,7 @@ from pathlib import Path
 from subprocess import PIPE
 
 import pytest
-from aeron_help import run_program
+from aeron_help import compile_library, run_program
 
 from seriatim.aeron import Aeron, DriverActiveError, DriverTimeoutError, MediaDriver, is_driver_active
 from seriatim.venue.supervisor.helpers import freeze
@@ -79,7 +79,7 @@ with Aeron(sys.argv[1], driver_timeout_ms=2_000) as aeron:
 
 
 @contextmanager
-def driver_and_client(folder: Path, program: str, **environment: str) -> Iterator[list[subprocess.Popen[str]]]:
+def driver_and_client(folder: Path, **environment: str) -> Iterator[list[subprocess.Popen[str]]]:
     """Yield both processes, and then check that the client still works."""
     directory = str(folder / "aeron")
     with ExitStack() as stack:
@@ -87,7 +87,7 @@ def driver_and_client(folder: Path, program: str, **environment: str) -> Iterato
         stack.callback(driver.wait)
         stack.callback(driver.kill)
         wait_for(lambda: is_driver_active(directory))
-        command, pipes = [sys.executable, "-c", program, directory], {"stdin": PIPE, "stdout": PIPE}
+        command, pipes = [sys.executable, "-c", CLIENT_PROGRAM, directory], {"stdin": PIPE, "stdout": PIPE}
         client = stack.enter_context(subprocess.Popen(command, env=os.environ | environment, text=True, **pipes))
         stack.callback(client.kill)
         assert client.stdout.readline() == "ready\n"
@@ -109,7 +109,7 @@ def pause(*processes: subprocess.Popen[str]) -> None:
 @pytest.mark.system
 @pytest.mark.parametrize("first", ["driver", "client"])
 def test_driver_and_client_survive_a_paused_machine(tmp_path: Path, first: str) -> None:
-    with driver_and_client(tmp_path, CLIENT_PROGRAM) as processes:
+    with driver_and_client(tmp_path) as processes:
         pause(*processes if first == "driver" else reversed(processes))
 
 
@@ -140,10 +140,8 @@ int clock_gettime(clockid_t clock, struct timespec *time)
 
 @pytest.mark.system
 def test_a_client_survives_a_pause_within_a_duty_cycle(tmp_path: Path) -> None:
-    library = tmp_path / "stopping_clock.so"
-    subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", library], input=STOPPING_CLOCK, text=True, check=True)
-    preload = f"{os.environ.get('LD_PRELOAD', '')} {library}"
-    with driver_and_client(tmp_path, CLIENT_PROGRAM, LD_PRELOAD=preload) as (driver, client):
+    preload = f"{os.environ.get('LD_PRELOAD', '')} {compile_library(STOPPING_CLOCK, tmp_path)}"
+    with driver_and_client(tmp_path, LD_PRELOAD=preload) as (driver, client):
         client.send_signal(signal.SIGUSR1)
         wait_for(lambda: os.waitid(os.P_PID, client.pid, os.WSTOPPED | os.WNOHANG | os.WNOWAIT))
         pause(client, driver)

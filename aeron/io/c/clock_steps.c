@@ -54,21 +54,33 @@ static int64_t steady_clock_ms(void)
     return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
-/* The wall clock as checked before this thread's running duty cycle, or 0. */
-static _Thread_local int64_t cycle_wall_ms;
+typedef struct
+{
+    int64_t wall_ms, steady_ns;
+}
+cycle_time_t;
+
+/* The clocks as checked before this thread's running duty cycle. Each is 0 while it runs freely. */
+static _Thread_local cycle_time_t cycle;
 
 /* Aeron's clock. It stands still during a duty cycle, because a step or a suspend may also come after the check. */
 static int64_t cycle_clock_ms(void)
 {
-    return 0 != cycle_wall_ms ? cycle_wall_ms : aeron_epoch_clock();
+    return 0 != cycle.wall_ms ? cycle.wall_ms : aeron_epoch_clock();
 }
 
-static int work_at(int64_t wall_ms, aeron_agent_do_work_func_t do_work, void *agent)
+/* A client's monotonic clock. It stands still too: Aeron ends a client that sees too long a time between two cycles. */
+static int64_t cycle_clock_ns(void)
 {
-    int64_t outer_ms = cycle_wall_ms;
-    cycle_wall_ms = wall_ms;
+    return 0 != cycle.steady_ns ? cycle.steady_ns : aeron_nano_clock();
+}
+
+static int work_at(cycle_time_t now, aeron_agent_do_work_func_t do_work, void *agent)
+{
+    cycle_time_t outer = cycle;
+    cycle = now;
     int work = do_work(agent);
-    cycle_wall_ms = outer_ms;
+    cycle = outer;
     return work;
 }
 
@@ -104,7 +116,7 @@ static int driver_do_work(void *state)
     }
     steady->wall_ms = wall_ms;
     steady->steady_ms = steady_ms;
-    return work_at(wall_ms, steady->do_work, steady->agent);
+    return work_at((cycle_time_t){ .wall_ms = wall_ms }, steady->do_work, steady->agent);
 }
 
 static void driver_on_close(void *state)
@@ -135,15 +147,6 @@ int seriatim_driver_survive_clock_steps(aeron_driver_t *driver)
     return 0;
 }
 
-/* The monotonic clock as checked before the running duty cycle of this thread's client, or 0. */
-static _Thread_local int64_t cycle_steady_ns;
-
-/* A client's monotonic clock. It stands still too: Aeron ends a client that sees too long a time between two cycles. */
-static int64_t cycle_clock_ns(void)
-{
-    return 0 != cycle_steady_ns ? cycle_steady_ns : aeron_nano_clock();
-}
-
 /* Skips the duty cycle while the driver looks dead by the wall clock only: the driver will apply the step shortly.
  * Unlike in stock Aeron, a paused client does not terminate itself. If the driver ran meanwhile and timed the
  * client out, the driver reports that. */
@@ -171,11 +174,7 @@ static int client_do_work(void *state)
     {
         return 0;
     }
-    int64_t outer_ns = cycle_steady_ns;
-    cycle_steady_ns = steady_ns;
-    int work = work_at(wall_ms, steady->do_work, steady->client);
-    cycle_steady_ns = outer_ns;
-    return work;
+    return work_at((cycle_time_t){ .wall_ms = wall_ms, .steady_ns = steady_ns }, steady->do_work, steady->client);
 }
 
 static void client_on_close(void *state)
