@@ -84,7 +84,8 @@ impl FundsChecker {
             match command {
                 Ok(Command::Funds(FundsCommand::Transfer(transfer))) => {
                     let mut resolved = transfer.action;
-                    if !matches!(response, Event::Rejected(_)) {
+                    // A repeat claims no name, and its original may have run under a logic version that ignores names.
+                    if matches!(response, Event::Administered(Administered { id: 0, .. })) {
                         self.account_names.resolve(&mut resolved, names, engine)?;
                     }
                     self.transfers.executed(&transfer, resolved, response, &self.terms, &mut self.ledger)?
