@@ -44,10 +44,15 @@ impl Consensus {
             (ready.number(), ready.take_messages(), ready.take_persisted_messages());
         self.raft.advance_append_async(ready);
         self.raft.advance_apply();
+        let durable_term = self.persistence.durable_state.term;
+        // Raft holds none of a leader's messages, but a sole voter leads before its term is durable. After a crash it
+        // would lead in that term again, perhaps with another first block than the one that its learners have.
+        if self.term() > durable_term {
+            held.append(&mut immediate);
+        }
         // Raft holds all of a follower's messages until its disk has synced, so a stall of the followers' disks would
         // depose the leader. A heartbeat response claims nothing but the term, so it is sent at once if the term is
         // durable.
-        let durable_term = self.persistence.durable_state.term;
         let is_safe = |message: &mut Message| {
             message.msg_type == MessageType::MsgHeartbeatResponse && message.term <= durable_term
         };

@@ -124,14 +124,15 @@ impl DurabilityChecker {
         Ok(())
     }
 
-    /// Checks that a vote or an acknowledgement is durable when it is sent. A message from an earlier term than the
-    /// disk's is exempt.
+    /// Checks that a vote, an acknowledgement or a leader's term is durable when it is sent. A message from an earlier
+    /// term than the disk's is exempt.
     pub fn on_sent(&self, message: &Message) -> Result<(), String> {
         let (id, durable) = (message.from, &self.members[machine_of(message.from, self.members.len())]);
         let (what, is_durable) = match message.msg_type {
             _ if message.reject || durable.state.term > message.term => return Ok(()),
             MessageType::MsgRequestVote => ("asked for votes", durable.state.vote == id),
             MessageType::MsgRequestVoteResponse => ("voted", durable.state.vote == message.to),
+            MessageType::MsgAppend | MessageType::MsgHeartbeat => ("led", durable.state.vote == id),
             MessageType::MsgAppendResponse => ("acknowledged a block", durable.last_index() >= message.index),
             _ => return Ok(()),
         };
