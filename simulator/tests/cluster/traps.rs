@@ -4,7 +4,7 @@ use crate::scenario::{FAILOVER, FOR_EVER, Scenario, id};
 use cluster::request::{Refusal, Request};
 use simulator::checkers::consensus::decode;
 use simulator::environment::peer_network::PeerMessage;
-use simulator::faults::Fault;
+use simulator::faults::{Fault, Faults};
 use simulator::report::Count;
 use simulator::run::run;
 use simulator::world::{World, WorldConfig};
@@ -17,6 +17,13 @@ fn random_runs_pass_and_are_deterministic() {
         assert_eq!(outcome.1, None, "seed {seed}");
         assert_eq!(run(WorldConfig::standard(nodes, seed), 5_000), outcome);
     }
+}
+
+/// This is one of the few seeds in which another name then gets the number that the repeat's name would have got.
+#[test]
+fn a_transfer_that_is_repeated_after_an_upgrade_claims_no_account_name() {
+    let faults = Faults(1 << Fault::Upgrade as u8);
+    assert_eq!(run(WorldConfig { faults, is_funded: true, ..WorldConfig::standard(3, 284) }, 8_000).1, None);
 }
 
 /// The stalls end before, during and after the transfer that the leader begins at the stall timeout.
