@@ -26,6 +26,12 @@ fn a_transfer_that_is_repeated_after_an_upgrade_claims_no_account_name() {
     assert_eq!(run(WorldConfig { faults, is_funded: true, ..WorldConfig::standard(3, 284) }, 8_000).1, None);
 }
 
+/// In this seed that change leaves two voters, which could not tell which of them has diverged.
+#[test]
+fn no_member_is_damaged_while_a_stopped_leaders_change_of_the_voters_may_prevail() {
+    assert_eq!(run(WorldConfig::standard(3, 105_992), 10_000).1, None);
+}
+
 /// The stalls end before, during and after the transfer that the leader begins at the stall timeout.
 #[test]
 fn a_stall_of_all_disks_does_not_depose_the_leader() {

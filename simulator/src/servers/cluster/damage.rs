@@ -21,13 +21,16 @@ const ROLLBACK_TIMEOUTS: i64 = 3;
 
 impl Cluster {
     /// Returns true if a majority would stay intact without this member. All machines must be voters, without a change
-    /// under way.
+    /// under way. A change that only a stopped member's disk holds may still prevail.
     fn may_damage(&self, index: usize) -> bool {
         let (committed, newest) = (self.checker.membership.committed(), self.checker.membership.newest());
         let mut running = self.hosts.iter().filter_map(Host::member);
+        let mut stored =
+            self.hosts.iter().filter_map(|host| Some(host.disk.image.recover().ok()?.state.membership.version));
         if committed.voters.count() < self.hosts.len()
             || newest.version.number != committed.version.number
             || running.any(|member| member.consensus.membership().version.number != committed.version.number)
+            || stored.any(|version| version > committed.version && version.number != committed.version.number)
         {
             return false;
         }
