@@ -231,8 +231,8 @@ impl ConsensusChecker {
         }
     }
 
-    /// Checks a message that a member has sent. `last_stamp_ns` is the log's last timestamp if the sender serves
-    /// clients as the leader.
+    /// Checks a message that a member has sent. `last_stamp_ns` is the log's last timestamp before this duty cycle,
+    /// if the sender serves clients as the leader.
     pub fn on_sent(&mut self, sent: &PeerMessage, last_stamp_ns: Option<i64>, context: &mut Context) {
         let Some((message, time_ns)) = decode(sent) else { return };
         let (receiver, checker) = (machine_of(sent.to, self.heartbeats.len()), &mut context.checker);

@@ -320,9 +320,9 @@ impl Cluster {
         }
         let mut port = self.network.port(host.id, &member.peers, context.now_ns);
         damage::isolate_rolled_back(&host.condition, &member.core, &mut port, context);
-        let was_serving = member.core.node().is_some();
+        let last_stamp_ns = member.core.node().map(|_| member.core.consensus.end().time_ns);
         let result = member.step(now, &mut port, &mut host.disk, &mut self.checker, context);
-        let last_stamp_ns = member.core.node().filter(|_| was_serving).map(|_| member.core.consensus.end().time_ns);
+        let last_stamp_ns = last_stamp_ns.filter(|_| member.core.node().is_some());
         for message in port.sent {
             if has_own_disk {
                 self.checker.on_sent(&message, last_stamp_ns, context);

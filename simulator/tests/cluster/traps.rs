@@ -32,6 +32,12 @@ fn no_member_is_damaged_while_a_stopped_leaders_change_of_the_voters_may_prevail
     assert_eq!(run(WorldConfig::standard(3, 105_992), 10_000).1, None);
 }
 
+/// In this seed the leader then slews forward and stamps a block, in the same duty cycle.
+#[test]
+fn a_heartbeat_that_has_waited_for_the_term_is_no_sign_of_frozen_timestamps() {
+    assert_eq!(run(WorldConfig::standard(3, 110_995), 4_000).1, None);
+}
+
 /// The stalls end before, during and after the transfer that the leader begins at the stall timeout.
 #[test]
 fn a_stall_of_all_disks_does_not_depose_the_leader() {
