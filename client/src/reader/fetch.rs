@@ -312,6 +312,18 @@ impl<C: Connection> Fetch<C> {
         }
     }
 
+    /// Passes the search for a recorder on to the link's next read, because this one has timed out. Otherwise reads
+    /// with short timeouts would wait for the same recorder for ever.
+    pub fn abandon(&mut self, context: Context<impl Transport<Connection = C>>) {
+        if self.is_served() || context.recorders.count(context.config) < 2 {
+            return;
+        }
+        if self.failures.attempts == 0 {
+            self.leave_silent(self.problem(), &context);
+        }
+        context.recorders.preferred = self.recorder;
+    }
+
     /// Connects, requests and reads. After the end of a response, the next poll repeats the request. There must be a
     /// recorder.
     pub fn poll(

@@ -71,10 +71,13 @@ pub(super) fn last_request(wire: &SharedWire) -> Vec<u8> {
     wire.borrow().requests.last().expect("a request").clone()
 }
 
-fn query(schema_version_min: u16, freshness: Freshness) -> Read {
+fn variant(schema_version_min: u16) -> Variant {
     let message = message_with(|it| message!(funds_request_codec::FundsRequestEncoder, it, |it| it.session(1)), &[]);
-    let variant = Variant { schema_version_min, request: Request::new(message, 20).unwrap(), trailer: Vec::new() };
-    Read::query("the test".into(), vec![variant], freshness, 10 * SECOND_NS)
+    Variant { schema_version_min, request: Request::new(message, 20).unwrap(), trailer: Vec::new() }
+}
+
+fn query(schema_version_min: u16, freshness: Freshness) -> Read {
+    Read::query("the test".into(), vec![variant(schema_version_min)], freshness, 10 * SECOND_NS)
 }
 
 fn stream(next_seq: u64, next_index: u32) -> Read {
@@ -308,6 +311,25 @@ fn a_stream_leaves_a_recorder_that_withholds_data_but_not_one_that_has_none() {
             script.run(1_000);
         }
         assert_eq!(wire.borrow().is_closed, is_left);
+    }
+}
+
+/// Each timeout ends a read before it would leave the first recorder, or just after it has.
+#[test]
+fn a_read_with_a_short_timeout_reaches_the_next_recorder_when_it_is_repeated() {
+    for (is_stream, timeout_ms) in [(true, 1_000), (true, 2_020), (false, 1_000), (false, 2_020)] {
+        let mut script = Script::reader(2);
+        let read = || match is_stream {
+            true => Read::stream(Content::Commands, Position::default(), timeout_ms * MS_NS),
+            false => Read::query("the test".into(), vec![variant(0)], Freshness::Recorded, timeout_ms * MS_NS),
+        };
+        let id = script.start(read());
+        script.accept(FIRST, None);
+        assert_eq!(script.output(id), Ok(None));
+        script.run(timeout_ms + 1);
+        assert!(script.output(id).is_err());
+        script.start(read());
+        assert_eq!((script.wires(FIRST).count(), script.wires(SECOND).count()), (0, 1), "{is_stream} {timeout_ms}");
     }
 }
 

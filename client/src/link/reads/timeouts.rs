@@ -4,6 +4,7 @@
 use super::{Entry, Stage};
 use crate::error::{Error, Seconds, snake_case};
 use crate::link::Link;
+use crate::reader::fetch::Context;
 use crate::reader::{Kind, ReadError, ReadId};
 use crate::transport::Transport;
 use messages::follow_end::FollowEnd;
@@ -16,9 +17,12 @@ impl<T: Transport> Link<T> {
             Some(entry) => entry.read.is_stream(),
         };
         let error = if is_stream { self.stream_timeout(id, now_ns) } else { self.query_timeout(id, now_ns) };
-        if let Some(error) = error {
-            self.reads.stop(id, Some(error.with_fault(self.transport.network_fault())));
+        let Some(error) = error else { return };
+        let Self { reads, transport, recorders, config, .. } = self;
+        if let Some(Entry { stage: Stage::Fetching(fetch), .. }) = reads.entries.get_mut(&id) {
+            fetch.abandon(Context { transport, recorders, config, now_ns });
         }
+        reads.stop(id, Some(error.with_fault(transport.network_fault())));
     }
 
     fn stream_timeout(&mut self, id: ReadId, now_ns: i64) -> Option<ReadError> {
